@@ -15,13 +15,13 @@ import (
 // isBatchable reports whether a call can be batched without changing its meaning. A batch uses the
 // client's own context and credential, so it cannot carry one call's token, headers or options.
 func (c *Client) isBatchable(ctx context.Context, m api.Call, options []grpc.CallOption) bool {
-	// Only cheap (Brief) reads are batched.
-	if m.Read && !m.Brief {
+	// Only cheap (Batchable) reads are batched.
+	if m.Read && !m.Batchable {
 		return false
 	}
-	// A write is marked Alone if the node does extra work for it besides running its command. A batch accepts no such
+	// A write is marked Unbatched if the node does extra work for it besides running its command. A batch accepts no such
 	// write except Usage.Reserve.
-	if !m.Read && m.Alone && !isReservation(m) {
+	if !m.Read && m.Unbatched && !isReservation(m) {
 		return false
 	}
 	if !m.Read && fingerprintOf(ctx) != "" { // the fingerprint travels in a per-call header

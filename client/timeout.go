@@ -31,12 +31,12 @@ const (
 func timeoutPolicyOf(m api.Call, request any) timeoutPolicy {
 	transaction, _ := request.(*pb.TransactRequest)
 	switch {
-	case m.Unhurried:
+	case m.NoAttemptTimeout:
 		return noTimeout
 	case m.Name == pb.Identity_LoginPassword_FullMethodName:
 		return longTimeout
-	// These are the ordinary queries that are not marked as cheap (Brief), and dry runs.
-	case m.Read && !m.Brief && !m.Open && !m.Alone, transaction.GetDryRun():
+	// These are the ordinary queries that are not marked as cheap (Batchable), and dry runs.
+	case m.Read && !m.Batchable && !m.Open && !m.Unbatched, transaction.GetDryRun():
 		return extendableTimeout
 	}
 	return growingTimeout

@@ -23,7 +23,7 @@ import (
 )
 
 func (c *auditedCentre) idOf(p path.Path) (id uint64) {
-	c.View(func(v *command.Reading) { id = tree.RefTo(v, p).Born })
+	c.View(func(v *command.ReadView) { id = tree.RefTo(v, p).NodeID })
 	return id
 }
 
@@ -47,7 +47,7 @@ func (c *auditedCentre) erase(t *testing.T, ids ...uint64) {
 	}
 	for isDue := true; isDue; {
 		c.Apply()
-		c.View(func(v *command.Reading) {
+		c.View(func(v *command.ReadView) {
 			due, ok := fsm.Due(v)
 			isDue = ok && due <= v.Time
 		})

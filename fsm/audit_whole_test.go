@@ -73,7 +73,7 @@ func TestLinesOfMoneyAreNotCut(t *testing.T) {
 			t.Errorf("%s: got the details %q and the hash %q, want %q and a hash", l.What, l.Details, l.Hash, wanted[i])
 		}
 	}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		for l := range audit.Lines.All(v) {
 			if size := len(kv.Append(nil, l.Fields)); l.Entries > 4 && size > 300 {
 				t.Errorf("the line of %s takes %d bytes, although the journal has its transfers", l.What, size)

@@ -160,7 +160,7 @@ func longestList(req proto.Message) (name string, length int) {
 
 // runQueryUnlessCancelled runs a query, and interrupts it once v.Cancelled reports that the client has
 // stopped waiting. The node's own timeout does not interrupt it.
-func runQueryUnlessCancelled(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
+func runQueryUnlessCancelled(v *command.ReadView, d *command.Definition, req proto.Message) (res proto.Message, err error) {
 	counted := *v
 	counted.View = v.CountingWork()
 	if !d.Exhaustive { // a session should be short, and an exhaustive query can take minutes
@@ -176,7 +176,7 @@ func runQueryUnlessCancelled(v *command.Reading, d *command.Definition, req prot
 
 // runQueryWithinBudget calls runQuery with a limit on its work. Queries are not replicated, so this
 // needs no format check. The view must come from CountingWork.
-func runQueryWithinBudget(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
+func runQueryWithinBudget(v *command.ReadView, d *command.Definition, req proto.Message) (res proto.Message, err error) {
 	isOperator := v.Caller.Operator || v.Caller.Principal == command.System
 	if d.Exhaustive && (isOperator || administersRoot(v, &v.Caller, v.Time)) {
 		return runQuery(v, d, req)

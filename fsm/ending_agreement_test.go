@@ -74,7 +74,7 @@ func (c *centre) personnelSteps() []func() {
 func (c *centre) compareWithOwnCalls(t *testing.T, user path.Path) {
 	herself := c.As(command.Caller{Principal: user, Method: command.ByCertificate, Issued: c.Position().Time})
 	compare := func(o command.Operation, p path.Path, own bool) {
-		c.View(func(v *command.Reading) {
+		c.View(func(v *command.ReadView) {
 			for question, got := range answersAbout(v, user, o, p) {
 				if got != own {
 					t.Errorf("may %s %s %s? %s says %t, her own call %t", user, o, p, question, got, own)
@@ -98,7 +98,7 @@ func (c *centre) compareWithOwnCalls(t *testing.T, user path.Path) {
 }
 
 // answersAbout asks one question in every way.
-func answersAbout(v *command.Reading, user path.Path, o command.Operation, p path.Path) map[string]bool {
+func answersAbout(v *command.ReadView, user path.Path, o command.Operation, p path.Path) map[string]bool {
 	who, operation, at := string(user), o.String(), string(p)
 	many := query(v, acl.CheckMany, &pb.CheckManyRequest{Principal: who, Operations: []string{operation}, Paths: []string{at}})
 	past := &pb.PastCheckRequest{Principal: who, Operation: operation, Path: at, Period: &pb.HistoryPeriod{FromUnixNanos: v.Time, UntilUnixNanos: v.Time + 1}}

@@ -90,9 +90,9 @@ func (l *leaver) session(p path.Path, method string) command.Caller {
 		method = command.BySource
 	}
 	caller := command.Caller{
-		Principal: p, Born: l.born(p), Method: method, Issued: l.Position().Time, Key: "key", Session: strings.Repeat("a", identity.SessionDigits),
+		Principal: p, NodeID: l.nodeID(p), Method: method, Issued: l.Position().Time, Key: "key", Session: strings.Repeat("a", identity.SessionDigits),
 	}
-	l.View(func(v *command.Reading) { caller.Epoch = identity.CredentialEpoch(v, p, caller.Born) })
+	l.View(func(v *command.ReadView) { caller.Epoch = identity.CredentialEpoch(v, p, caller.NodeID) })
 	return caller
 }
 
@@ -103,9 +103,9 @@ func (l *leaver) calls(caller command.Caller) probe {
 	}
 }
 
-func (l *leaver) reads(works func(v *command.Reading) bool) probe {
+func (l *leaver) reads(works func(v *command.ReadView) bool) probe {
 	return func() (ok bool) {
-		l.View(func(v *command.Reading) { ok = works(v) })
+		l.View(func(v *command.ReadView) { ok = works(v) })
 		return ok
 	}
 }
@@ -117,7 +117,7 @@ func loginBy(method string) func(*leaver) probe {
 func (l *leaver) password() probe {
 	if l.isLocal {
 		req := &statev1.RecordPasswordRequest{Principal: leaverPath, Hash: []byte("hash")}
-		l.View(func(v *command.Reading) { req.Seed = seedOf(v) })
+		l.View(func(v *command.ReadView) { req.Seed = seedOf(v) })
 		fsmtest.Must(l.Operator, identity.RecordPassword, req)
 	}
 	return func() bool { return l.calls(l.session(l.path, command.ByPassword))() }
@@ -125,7 +125,7 @@ func (l *leaver) password() probe {
 
 func (l *leaver) sshKey() probe {
 	l.Annotate(l.path, &pb.Annotation{Tag: tree.TagSSHKey, Content: &pb.Annotation_Text{Text: "key"}})
-	hasKey := l.reads(func(v *command.Reading) bool { return slices.Contains(identity.SSHKeys(v, l.path, v.Time), "key") })
+	hasKey := l.reads(func(v *command.ReadView) bool { return slices.Contains(identity.SSHKeys(v, l.path, v.Time), "key") })
 	return func() bool { return hasKey() && l.calls(l.session(l.path, command.BySSH))() }
 }
 
@@ -139,10 +139,10 @@ func (l *leaver) applicationToken() probe {
 	l.putClient()
 	token := l.session(l.path, command.ByOAuth)
 	req := &statev1.StartGrantRequest{
-		Id: token.Session, Principal: leaverPath, Born: token.Born, Epoch: token.Epoch, Scopes: []string{"openid"}, ExpiresUnixNanos: token.Issued + calendar.Day,
+		Id: token.Session, Principal: leaverPath, Born: token.NodeID, Epoch: token.Epoch, Scopes: []string{"openid"}, ExpiresUnixNanos: token.Issued + calendar.Day,
 	}
-	l.View(func(v *command.Reading) {
-		req.ClientBorn = wiki(v).Workload.Born
+	l.View(func(v *command.ReadView) {
+		req.ClientBorn = wiki(v).Workload.NodeID
 		req.ClientGeneration = wiki(v).Generation
 	})
 	fsmtest.Must(l.Cluster, identity.StartGrant, req)
@@ -151,7 +151,7 @@ func (l *leaver) applicationToken() probe {
 
 func (l *leaver) vouched(by command.Caller) probe {
 	caller := l.session("/workload/wiki", command.ByVouching)
-	l.View(func(v *command.Reading) { caller.Actors = identity.ActorsOf(v, &by) })
+	l.View(func(v *command.ReadView) { caller.Actors = identity.ActorsOf(v, &by) })
 	return l.calls(caller)
 }
 
@@ -164,20 +164,20 @@ func (l *leaver) accessKey() probe {
 
 func (l *leaver) projectCertificate() probe {
 	fsmtest.Must(l.herself(), project.IssueCertificate, &pb.IssueCertificateRequest{Project: centreProject, Request: []byte{1}})
-	return l.reads(func(v *command.Reading) bool {
+	return l.reads(func(v *command.ReadView) bool {
 		all := query(v, project.Certificates, &pb.CertificatesRequest{Project: centreProject, Principal: string(l.path)}).GetCertificates()
 		return slices.ContainsFunc(all, func(c *pb.Certificate) bool { return c.RevokedUnixNanos == 0 })
 	})
 }
 
 func (l *leaver) checkByName() probe {
-	return l.reads(func(v *command.Reading) bool {
+	return l.reads(func(v *command.ReadView) bool {
 		return query(v, acl.Check, &pb.CheckRequest{Principal: string(l.path), Operation: "Read", Path: centreDrive}).GetAllowed()
 	})
 }
 
 func (l *leaver) enters(of string, who *path.Path) probe {
-	return l.reads(func(v *command.Reading) bool {
+	return l.reads(func(v *command.ReadView) bool {
 		return query(v, project.May, &pb.MayRequest{Project: of, Principal: string(*who)}).GetEnters()
 	})
 }
@@ -199,7 +199,7 @@ func (l *leaver) submit() (id string) {
 func (l *leaver) runningJob() probe {
 	id := l.submit()
 	l.takeJobs(l.joinWorker())
-	return l.reads(func(v *command.Reading) bool {
+	return l.reads(func(v *command.ReadView) bool {
 		why := query(v, job.Why, &pb.WhyJobRequest{Id: id})
 		return why.GetState() == "running" && why.Reason != "stopping"
 	})
@@ -237,8 +237,8 @@ func (l *leaver) sharedDrive() probe {
 func (l *leaver) link(by *fsmtest.Client) probe {
 	id := l.usedID("share", fsmtest.Must(by, drive.Share, &pb.CreateShareRequest{Path: centreDrive, Link: true}).Id)
 	var link drive.Link
-	l.View(func(v *command.Reading) { link, _ = drive.FindLink(v, id) })
-	return l.reads(func(v *command.Reading) bool {
+	l.View(func(v *command.ReadView) { link, _ = drive.FindLink(v, id) })
+	return l.reads(func(v *command.ReadView) bool {
 		access, err := drive.AccessByLink(v, v.Time, link)
 		if err == nil {
 			_, err = access.List(&pb.ListFilesRequest{Path: link.Root()})
@@ -254,7 +254,7 @@ func (l *leaver) invitation(by *fsmtest.Client) probe {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	return l.reads(func(v *command.Reading) bool { return query(v, project.ShowInvitation, id) != nil })
+	return l.reads(func(v *command.ReadView) bool { return query(v, project.ShowInvitation, id) != nil })
 }
 
 func (l *leaver) cheque(by *fsmtest.Client) probe {

@@ -74,7 +74,7 @@ var endings = []ending{
 	}, (*leaver).recreate},
 	{"erase", "removed", func(l *leaver) {
 		l.prepareRemoval()
-		fsmtest.Must(l.Operator, erasure.Erase, &pb.ErasePersonRequest{Id: l.born(leaverPath)})
+		fsmtest.Must(l.Operator, erasure.Erase, &pb.ErasePersonRequest{Id: l.nodeID(leaverPath)})
 	}, (*leaver).recreate},
 	{"remove the member", "membership ends", func(l *leaver) { l.dismissAs(l.manager()) }, (*leaver).promote},
 	{"leave", "membership ends", func(l *leaver) { l.dismissAs(l.herself()) }, (*leaver).promote},
@@ -192,15 +192,15 @@ func tryHoldings(t *testing.T, e ending, steps ...func(*leaver)) (works []bool) 
 
 func (l *leaver) soon() *int64 { return new(l.Position().Time + calendar.Second) }
 
-func (l *leaver) born(p path.Path) (born uint64) {
-	l.View(func(v *command.Reading) { born = tree.RefTo(v, p).Born })
-	return born
+func (l *leaver) nodeID(p path.Path) (nodeID uint64) {
+	l.View(func(v *command.ReadView) { nodeID = tree.RefTo(v, p).NodeID })
+	return nodeID
 }
 
 func (l *leaver) sync(entry *statev1.SourceUser) {
 	entry.Id, entry.Name = "1", "ada"
 	req := &statev1.UpdateSourceUsersRequest{Source: "uni", Users: []*statev1.SourceUser{entry}}
-	l.View(func(v *command.Reading) {
+	l.View(func(v *command.ReadView) {
 		directory, _ := source.Find(v, "uni")
 		req.Version = directory.Version
 	})

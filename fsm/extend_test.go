@@ -93,7 +93,7 @@ func add(tx *command.Tx, req *wrapperspb.StringValue) (*wrapperspb.UInt64Value, 
 	return wrapperspb.UInt64(c.value), nil
 }
 
-func getCount(v *command.Reading, req *wrapperspb.StringValue) (*wrapperspb.UInt64Value, error) {
+func getCount(v *command.ReadView, req *wrapperspb.StringValue) (*wrapperspb.UInt64Value, error) {
 	c, ok := counts.Get(v, path.Path(req.Value))
 	if !ok {
 		return nil, command.NotFound(path.Path(req.Value))
@@ -149,7 +149,7 @@ func TestDomainIsOneLine(t *testing.T) {
 	}
 
 	// What has lapsed is gone before the next command, and the machine says when that is.
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if at, ok := fsm.Due(v); !ok || at > v.Time+countedFor {
 			t.Errorf("an entry is wanted at %d (%t), want one within a minute of %d", at, ok, v.Time)
 		}

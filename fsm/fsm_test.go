@@ -39,7 +39,7 @@ func apply(t testing.TB, machine *fsm.Machine, index uint64, nanos int64, comman
 }
 
 // codes lists the assets that a view shows.
-func codes(t *testing.T, v *command.Reading) (all []string) {
+func codes(t *testing.T, v *command.ReadView) (all []string) {
 	t.Helper()
 	v.Caller = operator
 	res, err := fsm.Ask(v, ledger.TrialBalance, &pb.TrialBalanceRequest{})
@@ -338,10 +338,10 @@ func TestCommandNames(t *testing.T) {
 func TestCallersComeBack(t *testing.T) {
 	t.Parallel()
 	full := command.Caller{
-		Principal: "/workload/x", Operator: true, Method: command.ByVouching, Issued: 1, Expires: 2, Born: 3, Epoch: 4,
+		Principal: "/workload/x", Operator: true, Method: command.ByVouching, Issued: 1, Expires: 2, NodeID: 3, Epoch: 4,
 		Session: "session", Key: "key", Origin: "origin", Issuer: "issuer", IssuerIndex: 5, Scopes: []string{"a", "b"},
 		Actors: []command.Actor{
-			{Principal: "/user/x", Born: 6, Epoch: 7, Session: "another", Key: "other"},
+			{Principal: "/user/x", NodeID: 6, Epoch: 7, Session: "another", Key: "other"},
 			{Principal: "/user/y"},
 		},
 	}

@@ -100,7 +100,7 @@ func TestInherit(t *testing.T) {
 	}
 	for _, principal := range []string{"/user/a", "/user/b"} {
 		caller := command.Caller{Principal: path.Path(principal), Operator: true, Method: command.ByCertificate, Issued: 1}
-		if identity.Standing(v, &caller, v.Time) == nil {
+		if identity.CheckCredential(v, &caller, v.Time) == nil {
 			t.Errorf("a certificate of %s from before its revocation counts", principal)
 		}
 	}

@@ -69,7 +69,7 @@ func TestRunReachesOnlyItsFiles(t *testing.T) {
 			size := &pb.JobSize{CoreThousandths: 1000}
 			joined := fsmtest.Must(worker, job.Join, &pb.JoinWorkersRequest{Queues: []string{"/queue/q"}, Size: size, Host: "node"})
 			taken := &pb.TakeJobsResponse{Jobs: fsmtest.Must(worker, job.Take, &pb.TakeJobsRequest{Worker: joined.Worker, Free: size}).Jobs}
-			m.View(func(v *command.Reading) { job.Fill(v, taken) })
+			m.View(func(v *command.ReadView) { job.Fill(v, taken) })
 			in, out := taken.Jobs[0].Inputs[0].Share, taken.Jobs[0].Results.Share
 
 			if err := errors.Join(stat(worker, in+"/a"), mkdir(worker, out+"/b"), stat(rosa, data+"/out/b")); err != nil {

@@ -71,7 +71,7 @@ func answerKeyByNode(r kv.Reader, caller *command.Caller, principal *tree.Node, 
 		return answerKey(sum[:len(answerKey{})])
 	}
 	b := kv.AppendString(make([]byte, 0, 128), "") // no path is empty, so this cannot collide with answerKeyByPath
-	b = kv.AppendUint64Key(b, principal.Born)
+	b = kv.AppendUint64Key(b, principal.NodeID)
 	sum := sha256.Sum256(append(b, requestID...))
 	return answerKey(sum[:len(answerKey{})])
 }

@@ -95,7 +95,7 @@ func (s *site) checkRoles() {
 				want = append(want, folder+"/+manager", folder+"/+member")
 			}
 		}
-		s.View(func(v *command.Reading) {
+		s.View(func(v *command.ReadView) {
 			got = mapped(identity.Applied(v, path.Path(user.path)), func(a identity.AppliedRole) string { return string(a.Role) })
 		})
 		s.same("roles of "+user.path, got, want)
@@ -117,8 +117,8 @@ func (s *site) checkProjects() {
 			want = []string{p.paysFor.path}
 		}
 		s.same("resources that "+p.path+" pays for", got, want)
-		s.View(func(v *command.Reading) {
-			budget := &project.Payer{Most: money.Amount{Lo: 1}}
+		s.View(func(v *command.ReadView) {
+			budget := &project.Payer{MonthlyBudget: money.Amount{Lo: 1}}
 			if p.paysFor == nil && billing.Left(v, path.Path(p.path), budget, v.Time).IsZero() {
 				s.violated("%s never had a payer, and has spent some of its budget", p.path)
 			}
@@ -183,7 +183,7 @@ func (s *site) checkRequests() {
 }
 
 func (s *site) checkCertificates() {
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		for _, c := range s.certificates {
 			if _, valid := project.CertificateNamed(v, c.id); valid != (!c.dangles() && !c.renamed) {
 				s.violated("certificate %s of %s in %s: valid is %v", c.id, c.user.path, c.project.path, valid)

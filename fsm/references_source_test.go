@@ -23,7 +23,7 @@ func (s *site) linkUser(p path.Path) {
 }
 
 func (s *site) checkSources() {
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		for _, one := range source.All(v) {
 			for id, p := range one.Linked(v) {
 				if one.Account(v, p) != id {

@@ -48,7 +48,7 @@ func TestRefusalsOfTheMachineHaveTheWordsOfTheFormat(t *testing.T) {
 			wantRefusal("a reused request id", fsmtest.Command(c.Operator, acl.Change, createStep("/user/bo")), want.reusedID)
 
 			var audited []string
-			c.View(func(v *command.Reading) {
+			c.View(func(v *command.ReadView) {
 				for line := range audit.Lines.All(v) {
 					if line.Request == "request" {
 						audited = append(audited, line.Message)

@@ -204,7 +204,7 @@ func testDue(t *testing.T, format uint32) {
 	midnight := func() int64 { return (m.Position().Time/day + 1) * day }
 	due := func(want int64) {
 		t.Helper()
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if got, ok := fsm.Due(v); got != want || ok != (want != 0) {
 				t.Errorf("Due gives %d, %v; want %d", got, ok, want)
 			}
@@ -249,7 +249,7 @@ func TestDueWhenAnAnnotationBeginsOrEnds(t *testing.T) {
 	m.EntryNanos = 0
 	made := m.Position().Time - 1_000_000 // when /data/x was
 	for _, want := range []int64{start, end, made + fsm.AnswerAge} {
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if got, ok := fsm.Due(v); got != want || !ok {
 				t.Errorf("at %d Due gives %d, %v; want %d", v.Time, got, ok, want)
 			}

@@ -39,14 +39,14 @@ type accessState struct {
 
 func (c *centre) accessState() accessState {
 	state := accessState{map[ruleID]int64{}, map[uint64]path.Path{}}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		for _, p := range slices.Concat(rulePaths, centreUsers) {
 			if n := tree.Find(v, p); n != nil {
-				state.names[n.Born] = p
+				state.names[n.NodeID] = p
 			}
 		}
 		for _, e := range query(v, acl.Permissions, &pb.ListPermissionsRequest{}).GetPermissions() {
-			id := ruleID{tree.Find(v, path.Path(e.Path)).Born, tree.Find(v, path.Path(e.To)).Born, e.Operation, e.Denied}
+			id := ruleID{tree.Find(v, path.Path(e.Path)).NodeID, tree.Find(v, path.Path(e.To)).NodeID, e.Operation, e.Denied}
 			state.ends[id] = e.EndUnixNanos
 		}
 	})
@@ -150,7 +150,7 @@ func TestRestoreOffersNoShareThatWouldGiveMore(t *testing.T) {
 	}
 	fsmtest.Must(c.Operator, identity.Revoke, &pb.RevokeRequest{Principal: "/user/manager"})
 	erase := &pb.ErasePersonRequest{}
-	c.View(func(v *command.Reading) { erase.Id = tree.Find(v, "/user/erased").Born })
+	c.View(func(v *command.ReadView) { erase.Id = tree.Find(v, "/user/erased").NodeID })
 	fsmtest.Must(c.Operator, erasure.Erase, erase)
 	c.Wait(2 * calendar.Day)
 

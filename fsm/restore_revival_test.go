@@ -40,7 +40,7 @@ func (c *centre) rename(p, name string) {
 
 func (c *centre) revokeStaffRole() {
 	role := fsmtest.AppliedRole("/role/staff")
-	c.View(func(v *command.Reading) { role.Unique = identity.Applied(v, "/user/eve")[0].Unique })
+	c.View(func(v *command.ReadView) { role.Unique = identity.Applied(v, "/user/eve")[0].Unique })
 	c.Unannotate("/user/eve", role.Tag, role.Unique)
 }
 
@@ -210,7 +210,7 @@ func TestARebuildKeepsRemovedNodesOut(t *testing.T) {
 	t.Parallel()
 	c := furnishedCentre(t, 1, system.Format)
 	wantRemoved := func(when string, want []string) {
-		c.View(func(v *command.Reading) {
+		c.View(func(v *command.ReadView) {
 			if diff := cmp.Diff(want, system.RemovedNodes(v)); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", when, diff)
 			}

@@ -33,7 +33,7 @@ func furnishedCentre(t *testing.T, seed uint64, format uint32) *centre {
 func (c *centre) refusal(b *centreBackup) (err error) {
 	engine := kv.NewMemory()
 	b.CopyTo(engine)
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		_, err = fsm.Restore(engine, v.View, fsm.RestoreOptions{By: command.Caller{Principal: "/user/operator"}, SameName: true, KeepRevocations: true})
 	})
 	return err

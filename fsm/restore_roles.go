@@ -29,7 +29,7 @@ func addRevivedRoles(list *accessList, r *command.Restore, restored kv.Reader, h
 		return
 	}
 	var currentRoles []identity.AppliedRole
-	if current := locateNode(restored, r.Cluster, tree.Ref{Path: holder.Path, Born: holder.Born}); current != "" {
+	if current := locateNode(restored, r.Cluster, tree.Ref{Path: holder.Path, NodeID: holder.NodeID}); current != "" {
 		currentRoles = identity.Applied(r.Cluster, current)
 	} else if identity.Disabled(restored, holder.Path) { // a removed principal comes back without access
 		return

@@ -55,13 +55,13 @@ func attempt[Req, Res proto.Message](c *centre, by *fsmtest.Client, of command.C
 }
 
 // query asks as an operator. A refusal is a nil response.
-func query[Req, Res proto.Message](v *command.Reading, q command.Query[Req, Res], req Req) Res {
+func query[Req, Res proto.Message](v *command.ReadView, q command.Query[Req, Res], req Req) Res {
 	v.Caller = command.Caller{Principal: "/user/operator", Operator: true, Method: command.ByCertificate, Issued: 1}
 	res, _ := fsm.Ask(v, q, req)
 	return res
 }
 
-func seedOf(v *command.Reading) uint64 {
+func seedOf(v *command.ReadView) uint64 {
 	seed, _ := identity.CurrentSeed(v)
 	return seed.ID
 }
@@ -110,14 +110,14 @@ func (c *centre) steps() []func() {
 func (c *centre) user() string { return string(pick(c, centreUsers...)) }
 
 // issuedTo adds a credential of a user, which follows the user through renames.
-func (c *centre) issuedTo(user, kind, name string, works func(v *command.Reading, p path.Path) bool) {
-	var born uint64
-	c.View(func(v *command.Reading) { born = tree.RefTo(v, path.Path(user)).Born })
-	if born == 0 {
+func (c *centre) issuedTo(user, kind, name string, works func(v *command.ReadView, p path.Path) bool) {
+	var nodeID uint64
+	c.View(func(v *command.ReadView) { nodeID = tree.RefTo(v, path.Path(user)).NodeID })
+	if nodeID == 0 {
 		return
 	}
-	c.issued(kind, name+" of "+user, func(v *command.Reading) bool {
-		i := slices.IndexFunc(centreUsers, func(p path.Path) bool { return tree.RefTo(v, p).Born == born })
+	c.issued(kind, name+" of "+user, func(v *command.ReadView) bool {
+		i := slices.IndexFunc(centreUsers, func(p path.Path) bool { return tree.RefTo(v, p).NodeID == nodeID })
 		return i >= 0 && !identity.Disabled(v, centreUsers[i]) && works(v, centreUsers[i])
 	})
 }
@@ -132,8 +132,8 @@ func (c *centre) createUser() {
 	if !c.change(create(user)) {
 		return
 	}
-	c.View(func(v *command.Reading) { c.used("subject", command.ID{Index: tree.Find(v, path.Path(user)).Born}) })
-	c.issuedTo(user, "users and workloads", fmt.Sprint("the account created at ", c.Position().Index), func(*command.Reading, path.Path) bool { return true })
+	c.View(func(v *command.ReadView) { c.used("subject", command.ID{Index: tree.Find(v, path.Path(user)).NodeID}) })
+	c.issuedTo(user, "users and workloads", fmt.Sprint("the account created at ", c.Position().Index), func(*command.ReadView, path.Path) bool { return true })
 }
 
 func (c *centre) renameUser() {
@@ -159,7 +159,7 @@ func (c *centre) revokeUser() {
 		return
 	}
 	issued := c.Position().Time + 1
-	c.issuedTo(user, "", fmt.Sprint("the login at ", c.Position().Index), func(v *command.Reading, p path.Path) bool {
+	c.issuedTo(user, "", fmt.Sprint("the login at ", c.Position().Index), func(v *command.ReadView, p path.Path) bool {
 		return identity.RevokedAt(v, p) < issued
 	})
 }
@@ -167,8 +167,8 @@ func (c *centre) revokeUser() {
 func (c *centre) addAccessKey() {
 	user := c.user()
 	if key, ok := attempt(c, c.Operator, identity.CreateAccessKey, &pb.CreateAccessKeyRequest{Principal: user}); ok {
-		c.issuedTo(user, "access keys", "access key "+key.Id, func(v *command.Reading, p path.Path) bool {
-			return identity.Standing(v, &command.Caller{Principal: p, Method: command.ByAccessKey, Key: key.Id}, v.Time) == nil
+		c.issuedTo(user, "access keys", "access key "+key.Id, func(v *command.ReadView, p path.Path) bool {
+			return identity.CheckCredential(v, &command.Caller{Principal: p, Method: command.ByAccessKey, Key: key.Id}, v.Time) == nil
 		})
 	}
 }
@@ -176,13 +176,13 @@ func (c *centre) addAccessKey() {
 func (c *centre) addSSHKey() {
 	user, key := c.user(), c.newName()
 	if c.change(annotate(user, &pb.Annotation{Tag: tree.TagSSHKey, Content: &pb.Annotation_Text{Text: key}})) {
-		c.issuedTo(user, "SSH keys", "SSH key "+key, func(v *command.Reading, p path.Path) bool {
+		c.issuedTo(user, "SSH keys", "SSH key "+key, func(v *command.ReadView, p path.Path) bool {
 			return slices.Contains(identity.SSHKeys(v, p, v.Time), key)
 		})
 	}
 }
 
-func keyPairsOf(v *command.Reading, p path.Path) []*pb.KeyPair {
+func keyPairsOf(v *command.ReadView, p path.Path) []*pb.KeyPair {
 	return query(v, identity.KeyPairs, &pb.KeyPairsRequest{Principal: string(p)}).GetKeyPairs()
 }
 
@@ -190,7 +190,7 @@ func (c *centre) addKeyPair() {
 	user, name := c.user(), c.newName()
 	line := "t " + base64.StdEncoding.EncodeToString([]byte("\x00\x00\x00\x01t"+name))
 	if _, ok := attempt(c, c.Operator, identity.AddKeyPair, &pb.AddKeyPairRequest{Principal: user, Name: name, PublicKey: line}); ok {
-		c.issuedTo(user, "key pairs", "key pair "+name, func(v *command.Reading, p path.Path) bool {
+		c.issuedTo(user, "key pairs", "key pair "+name, func(v *command.ReadView, p path.Path) bool {
 			return slices.ContainsFunc(keyPairsOf(v, p), func(k *pb.KeyPair) bool { return k.Name == name })
 		})
 	}
@@ -198,9 +198,9 @@ func (c *centre) addKeyPair() {
 
 func (c *centre) setPassword() {
 	req := &statev1.RecordPasswordRequest{Principal: c.user(), Hash: []byte(c.newName())}
-	c.View(func(v *command.Reading) { req.Seed = seedOf(v) })
+	c.View(func(v *command.ReadView) { req.Seed = seedOf(v) })
 	if _, ok := attempt(c, c.Operator, identity.RecordPassword, req); ok {
-		c.issuedTo(req.Principal, "passwords", "password "+string(req.Hash), func(v *command.Reading, p path.Path) bool {
+		c.issuedTo(req.Principal, "passwords", "password "+string(req.Hash), func(v *command.ReadView, p path.Path) bool {
 			password, ok := identity.PasswordOf(v, p)
 			return ok && string(password.Hash) == string(req.Hash)
 		})
@@ -208,17 +208,17 @@ func (c *centre) setPassword() {
 }
 
 // derived adds a credential whose secret is derived from the seed.
-func (c *centre) derived(kind, name string, works func(v *command.Reading) bool) {
+func (c *centre) derived(kind, name string, works func(v *command.ReadView) bool) {
 	var seed uint64
-	c.View(func(v *command.Reading) { seed = seedOf(v) })
-	c.issued(kind, name, func(v *command.Reading) bool { return seedOf(v) == seed && works(v) })
+	c.View(func(v *command.ReadView) { seed = seedOf(v) })
+	c.issued(kind, name, func(v *command.ReadView) bool { return seedOf(v) == seed && works(v) })
 }
 
 func (c *centre) addCertificate() {
 	user := c.user()
 	attempt(c, c.Operator, project.AddMember, &pb.AddMemberRequest{Project: centreProject, Principal: user})
 	if res, ok := attempt(c, c.Operator, project.IssueCertificate, &pb.IssueCertificateRequest{Project: centreProject, Principal: user, Request: []byte{1}}); ok {
-		c.derived("", "certificate "+res.Serial, func(v *command.Reading) bool {
+		c.derived("", "certificate "+res.Serial, func(v *command.ReadView) bool {
 			all := query(v, project.Certificates, &pb.CertificatesRequest{Project: centreProject, Principal: user}).GetCertificates()
 			return slices.ContainsFunc(all, func(one *pb.Certificate) bool { return one.Serial == res.Serial && one.RevokedUnixNanos == 0 })
 		})
@@ -233,10 +233,10 @@ func (c *centre) inviteGuest() {
 	}
 	attempt(c, c.Operator, project.AddMembers, &pb.AddMembersRequest{Project: centreProject, Members: []*pb.NewMember{{Address: address}}})
 	var id *statev1.InvitationId
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		id = query(v, project.OwnInvitation, &pb.InvitationLinkRequest{Project: centreProject, Address: address})
 	})
-	c.derived("invitations", "invitation "+id.Id, func(v *command.Reading) bool { return query(v, project.ShowInvitation, id) != nil })
+	c.derived("invitations", "invitation "+id.Id, func(v *command.ReadView) bool { return query(v, project.ShowInvitation, id) != nil })
 }
 
 // removeOneSecret revokes one credential of a user.
@@ -249,7 +249,7 @@ func (c *centre) removeOneSecret() {
 			attempt(c, c.Operator, project.RevokeCertificates, &pb.RevokeCertificatesRequest{Project: centreProject, Principal: user})
 		},
 	}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		for _, key := range identity.AccessKeysOf(v, p) {
 			removals = append(removals, func() {
 				attempt(c, c.Operator, identity.RemoveAccessKey, &pb.RemoveAccessKeyRequest{Principal: user, Id: key.ID})
@@ -269,7 +269,7 @@ func (c *centre) removeOneSecret() {
 	pick(c, removals...)()
 }
 
-func wiki(v *command.Reading) identity.Client {
+func wiki(v *command.ReadView) identity.Client {
 	client, _ := identity.RegisteredClient(v, "/workload/wiki")
 	return client
 }
@@ -278,8 +278,8 @@ func (c *centre) putClient() {
 	settings := &pb.ClientSettings{Id: "/workload/wiki", Redirects: []string{"https://wiki.example.org/"}}
 	attempt(c, c.Operator, identity.PutClient, &pb.PutClientRequest{Client: settings, NewSecret: true})
 	var generation int64
-	c.View(func(v *command.Reading) { generation = wiki(v).Generation })
-	c.derived("OpenID clients", fmt.Sprint("client secret ", generation), func(v *command.Reading) bool { return wiki(v).Generation == generation })
+	c.View(func(v *command.ReadView) { generation = wiki(v).Generation })
+	c.derived("OpenID clients", fmt.Sprint("client secret ", generation), func(v *command.ReadView) bool { return wiki(v).Generation == generation })
 }
 
 // consent has the manager log in to the wiki with a new scope, or revoke its access.
@@ -290,19 +290,19 @@ func (c *centre) consent() {
 		return
 	}
 	req := &statev1.StartGrantRequest{Id: c.newName(), Principal: user, Scopes: []string{c.newName()}}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		client := wiki(v)
-		req.ClientBorn, req.ClientGeneration, req.Born = client.Workload.Born, client.Generation, tree.Find(v, user).Born
+		req.ClientBorn, req.ClientGeneration, req.Born = client.Workload.NodeID, client.Generation, tree.Find(v, user).NodeID
 		req.ExpiresUnixNanos, req.Revocations = v.Time+30*calendar.Day, client.Revocations(v, req.Born)
 	})
 	if _, ok := attempt(c, c.Cluster, identity.StartGrant, req); !ok {
 		return
 	}
-	c.issued("OpenID consents", "the consent to "+req.Scopes[0], func(v *command.Reading) bool {
+	c.issued("OpenID consents", "the consent to "+req.Scopes[0], func(v *command.ReadView) bool {
 		client := wiki(v)
 		return client.HasConsent(v, req.Born, req.Scopes)
 	})
-	c.issued("", "grant "+req.Id, func(v *command.Reading) bool {
+	c.issued("", "grant "+req.Id, func(v *command.ReadView) bool {
 		_, _, err := identity.ActiveGrant(v, req.Id, v.Time)
 		return err == nil
 	})
@@ -313,7 +313,7 @@ func (c *centre) putIssuer() {
 	attempt(c, c.Operator, identity.RecordIssuer, &statev1.RecordIssuerRequest{Keys: []byte(keys), Issuer: &pb.Issuer{
 		Issuer: "ci", Audience: "acquired", Algorithm: "EdDSA", Subject: "/user/{sub}",
 	}})
-	c.issued("external issuers", "issuer key "+keys, func(v *command.Reading) bool {
+	c.issued("external issuers", "issuer key "+keys, func(v *command.ReadView) bool {
 		issuer, _ := identity.IssuerNamed(v, "ci")
 		return string(issuer.Keys) == keys
 	})
@@ -323,7 +323,7 @@ func (c *centre) putSource() {
 	secret := c.newName()
 	config := &pb.SourceConfig{Name: "uni", Kind: source.LDAP, Base: "dc=org", Into: "/user/uni"}
 	attempt(c, c.Operator, source.Record, &statev1.RecordSourceRequest{Source: config, SealedSecret: []byte(secret)})
-	c.derived("identity sources", "source secret "+secret, func(v *command.Reading) bool {
+	c.derived("identity sources", "source secret "+secret, func(v *command.ReadView) bool {
 		s, err := source.Find(v, "uni")
 		return err == nil && string(s.Secret) == secret
 	})
@@ -336,7 +336,7 @@ func (c *centre) linkAccount() {
 		return
 	}
 	var directory *source.Source
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		if tree.Find(v, path.Path(user)) != nil {
 			directory, _ = source.Find(v, "uni")
 		}
@@ -346,15 +346,15 @@ func (c *centre) linkAccount() {
 	}
 	users := []*statev1.SourceUser{{Id: account, Name: path.Path(user).Base()}}
 	attempt(c, c.Cluster, source.UpdateUsers, &statev1.UpdateSourceUsersRequest{Source: "uni", Version: directory.Version, Users: users})
-	c.issuedTo(user, "", "directory account "+account, func(v *command.Reading, p path.Path) bool { return directory.Account(v, p) == account })
+	c.issuedTo(user, "", "directory account "+account, func(v *command.ReadView, p path.Path) bool { return directory.Account(v, p) == account })
 }
 
 func (c *centre) putWebhook() {
 	attempt(c, c.Operator, notify.PutWebhook, &pb.PutWebhookRequest{Name: "tickets", Url: "https://tickets.example.org/", NewSecret: true})
 	var put notify.Destination
-	c.View(func(v *command.Reading) { put, _ = notify.FindDestination(v, "tickets") })
+	c.View(func(v *command.ReadView) { put, _ = notify.FindDestination(v, "tickets") })
 	c.used("notification", command.ID{Index: put.Version})
-	c.derived("webhooks and mail servers", fmt.Sprint("webhook secret ", put.SecretID), func(v *command.Reading) bool {
+	c.derived("webhooks and mail servers", fmt.Sprint("webhook secret ", put.SecretID), func(v *command.ReadView) bool {
 		d, _ := notify.FindDestination(v, "tickets")
 		return d.SecretID == put.SecretID
 	})
@@ -365,7 +365,7 @@ func (c *centre) putStore() {
 	attempt(c, c.Operator, bucket.RecordStore, &statev1.RecordStoreRequest{
 		Store: &pb.StoreSettings{Name: "lab", Endpoint: "https://s3.example.org", AccessKeyId: key},
 	})
-	c.derived("keys of S3 stores", "store key "+key, func(v *command.Reading) bool {
+	c.derived("keys of S3 stores", "store key "+key, func(v *command.ReadView) bool {
 		s, _ := bucket.StoreNamed(v, "lab")
 		return s.AccessKeyID == key
 	})
@@ -398,7 +398,7 @@ func (c *centre) share() {
 		c.publish(id)
 		return
 	}
-	c.issued("drive shares", "share "+res.Id, func(v *command.Reading) bool {
+	c.issued("drive shares", "share "+res.Id, func(v *command.ReadView) bool {
 		all := query(v, drive.Shares, &pb.DriveSharesRequest{Path: centreDrive}).GetShares()
 		return slices.ContainsFunc(all, func(s *pb.DriveShare) bool { return s.Id == res.Id })
 	})
@@ -407,8 +407,8 @@ func (c *centre) share() {
 // publish adds the current URL of a link to the model.
 func (c *centre) publish(id command.ID) {
 	var link drive.Link
-	c.View(func(v *command.Reading) { link, _ = drive.FindLink(v, id) })
-	c.derived("public links", fmt.Sprintf("link %s with secret %d", id, link.Secret), func(v *command.Reading) bool {
+	c.View(func(v *command.ReadView) { link, _ = drive.FindLink(v, id) })
+	c.derived("public links", fmt.Sprintf("link %s with secret %d", id, link.Secret), func(v *command.ReadView) bool {
 		_, err := drive.AccessByLink(v, v.Time, link)
 		return err == nil
 	})
@@ -441,7 +441,7 @@ func (c *centre) makeRequest() {
 	c.log = append(c.log, "make request "+res.Id)
 	c.requests = append(c.requests, res.Id)
 	c.usedNumber("request", res.Id)
-	c.issued("open requests", "request "+res.Id, func(v *command.Reading) bool {
+	c.issued("open requests", "request "+res.Id, func(v *command.ReadView) bool {
 		return query(v, request.Describe, &pb.DescribeRequestRequest{Id: res.Id}).GetState() == "open"
 	})
 }
@@ -451,7 +451,7 @@ func (c *centre) withdrawRequest() {
 }
 
 func (c *centre) rootKey() (id string) {
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		root, _ := identity.CurrentRootKey(v)
 		id = root.ID
 	})
@@ -461,7 +461,7 @@ func (c *centre) rootKey() (id string) {
 func (c *centre) putSeed() {
 	c.ids++
 	fsmtest.Must(c.Cluster, identity.PutSeed, &statev1.PutSeedRequest{Id: uint64(c.ids), Sealed: []byte{1}, RootKey: c.rootKey()})
-	c.derived("seeds, if stolen", fmt.Sprint("seed ", c.ids), func(*command.Reading) bool { return true })
+	c.derived("seeds, if stolen", fmt.Sprint("seed ", c.ids), func(*command.ReadView) bool { return true })
 }
 
 // replaceDocumentKey does what the leader does when a new document key is wanted.
@@ -470,7 +470,7 @@ func (c *centre) replaceDocumentKey() {
 	if _, err := fsmtest.Do(c.Cluster, ledger.PutDocumentKey, &statev1.PutDocumentKeyRequest{Verifier: verifier, Sealed: []byte{1}, RootKey: c.rootKey()}); err != nil {
 		return
 	}
-	c.issued("", "document key "+verifier, func(v *command.Reading) bool {
+	c.issued("", "document key "+verifier, func(v *command.ReadView) bool {
 		key, _ := ledger.CurrentDocumentKey(v)
 		return key.Verifier == verifier && !ledger.DocumentKeyWanted(v)
 	})
@@ -492,7 +492,7 @@ func (c *centre) rotateKeys() {
 // removeMember removes a node from the cluster. A new cluster has other nodes.
 func (c *centre) removeMember() {
 	node, root := c.newName(), c.rootKey()
-	c.issued("", "node "+node, func(v *command.Reading) bool {
+	c.issued("", "node "+node, func(v *command.ReadView) bool {
 		key, _ := identity.CurrentRootKey(v)
 		return key.ID == root && !system.Removed(v, node)
 	})
@@ -514,7 +514,7 @@ func (c *centre) toggleGrant() {
 }
 
 func (c *centre) hasGrant() (found bool) {
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		found = len(query(v, acl.Permissions, &pb.ListPermissionsRequest{}).GetPermissions()) > 0
 	})
 	return found
@@ -535,7 +535,7 @@ func (c *centre) upload() {
 	file := &pb.NewUpload{Path: centreDrive + "/" + c.newName(), Size: 1, Sha256: strings.Repeat("1", 64)}
 	id := fsmtest.Must(c.Operator, drive.Begin, &pb.BeginUploadsRequest{Uploads: []*pb.NewUpload{file}}).Uploads[0].Id
 	c.usedID("file version", id)
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		u, _ := drive.FindUpload(v, id)
 		c.used("object", command.ID{Index: u.Object})
 	})
@@ -546,7 +546,7 @@ func (c *centre) grantAllocation() {
 		Project: centreProject, Amount: "1", Source: "/account/bank", EndUnixNanos: c.Position().Time + 300*calendar.Day,
 	})
 	c.usedNumber("allocation", res.Allocation.Id)
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		all := query(v, billing.Allocations, &pb.ListAllocationsRequest{}).GetAllocations()
 		if len(all) == 0 || all[len(all)-1].Id != res.Allocation.Id {
 			c.violated("the list of allocations does not end with %s", res.Allocation.Id)
@@ -570,10 +570,10 @@ func (c *centre) eraseGuest() {
 	const at = "/user/guest"
 	created := c.change(create(at))
 	var guest tree.Ref
-	c.View(func(v *command.Reading) { guest = tree.RefTo(v, at) })
+	c.View(func(v *command.ReadView) { guest = tree.RefTo(v, at) })
 	if created {
-		c.issued("", fmt.Sprint("guest ", guest.Born), func(v *command.Reading) bool { return guest.Find(v) != nil })
+		c.issued("", fmt.Sprint("guest ", guest.NodeID), func(v *command.ReadView) bool { return guest.Find(v) != nil })
 		return
 	}
-	attempt(c, c.Operator, erasure.Erase, &pb.ErasePersonRequest{Id: guest.Born})
+	attempt(c, c.Operator, erasure.Erase, &pb.ErasePersonRequest{Id: guest.NodeID})
 }

@@ -200,9 +200,9 @@ func (c *centre) newName() string {
 }
 
 // issued adds a credential that was just created to the model.
-func (c *centre) issued(kind, name string, works func(v *command.Reading) bool) {
+func (c *centre) issued(kind, name string, works func(v *command.ReadView) bool) {
 	one := &credential{kind: kind, name: name, works: func() (ok bool) {
-		c.View(func(v *command.Reading) { ok = works(v) })
+		c.View(func(v *command.ReadView) { ok = works(v) })
 		return ok
 	}}
 	if one.worked = one.works(); one.worked {
@@ -231,7 +231,7 @@ func (c *centre) observe() {
 }
 
 func (c *centre) auditLines() (hashes []string) {
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		for line := range audit.Lines.All(v) {
 			hashes = append(hashes, line.Hash)
 		}
@@ -241,7 +241,7 @@ func (c *centre) auditLines() (hashes []string) {
 
 func (c *centre) save() *centreBackup {
 	b := &centreBackup{Backup: c.Save(), index: c.Position().Index, credentials: map[*credential]credential{}, auditLines: c.auditLines(), rules: c.rules}
-	c.View(func(v *command.Reading) { _, b.hasOrigin = system.OriginOf(v) })
+	c.View(func(v *command.ReadView) { _, b.hasOrigin = system.OriginOf(v) })
 	for _, one := range c.credentials {
 		b.credentials[one] = *one
 	}
@@ -343,7 +343,7 @@ func reports(counts command.AccessCounts, kind string) bool {
 // checkRecord checks what the state says about the restore that has just ended.
 func (c *centre) checkRecord(restored fsm.Restored, b *centreBackup, linesBefore []string) {
 	dropped := len(slices.DeleteFunc(linesBefore, func(hash string) bool { return slices.Contains(b.auditLines, hash) }))
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		if last, _ := system.LastRestore(v); last != restored.RestoreRecord || last.BackupIndex != b.index {
 			c.violated("the last restore is %+v, want %+v", last, restored.RestoreRecord)
 		}
@@ -377,8 +377,8 @@ func TestRestoreKeepsALaterOperatorOut(t *testing.T) {
 	eve := command.Caller{Principal: "/user/eve", Operator: true, Method: command.ByCertificate, Issued: m.Position().Time}
 	fsmtest.Must(m.Operator, identity.Disable, &pb.DisableRequest{Principal: "/user/eve"})
 	m.Restore(backup)
-	m.View(func(v *command.Reading) {
-		if err := identity.Standing(v, &eve, v.Time); err == nil {
+	m.View(func(v *command.ReadView) {
+		if err := identity.CheckCredential(v, &eve, v.Time); err == nil {
 			t.Error("the certificate of a disabled operator works after the restore")
 		}
 	})
@@ -433,7 +433,7 @@ func TestRestoreExpiresWhatHasLapsed(t *testing.T) {
 	backup := m.Save()
 	m.Wait(120 * calendar.Second)
 	m.Restore(backup)
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if books, err := ledger.Verify(v, func(*pb.VerifyResponse) error { return nil }); err != nil || len(books.Findings) > 0 {
 			t.Errorf("the books do not verify: %v, %v", books.GetFindings(), err)
 		}

@@ -80,7 +80,7 @@ func (c *centre) queueNotification() (id string) {
 // deliverNotifications returns the jobs that the due notifications are about.
 func (c *centre) deliverNotifications() (ids []string) {
 	report := &statev1.RecordDeliveriesRequest{}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		d := notify.AllDestinations(v)[0]
 		report.Destination = d.Name
 		for _, m := range d.Due(v, v.Time, 1000) {
@@ -96,7 +96,7 @@ func (c *centre) deliverNotifications() (ids []string) {
 func (c *centre) deletesObject() (deletes bool) {
 	c.pass(30 * calendar.Day)
 	c.pass(30 * calendar.Day)
-	c.View(func(v *command.Reading) { deletes = len(slices.Collect(drive.DueGarbage(v, v.Time))) > 0 })
+	c.View(func(v *command.ReadView) { deletes = len(slices.Collect(drive.DueGarbage(v, v.Time))) > 0 })
 	return deletes
 }
 
@@ -112,11 +112,11 @@ func (c *centre) cancelsSlurmJobs() (cancels bool) {
 	req := &pb.SaveAssociationsRequest{Resource: slurmResource, Connector: slurmConnector, Associations: []*pb.SavedAssociation{
 		{Account: "physics", User: "ada", Settings: []*pb.SavedSetting{{Name: "MaxSubmitJobs", Value: "-1"}}},
 	}}
-	c.View(func(v *command.Reading) { req = billing.HoldNewBlocks(v, req) })
+	c.View(func(v *command.ReadView) { req = billing.HoldNewBlocks(v, req) })
 	if req != nil {
 		fsmtest.Must(c.Operator, billing.SaveAssociations, req)
 	}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		saved := query(v, billing.SavedAssociations, &pb.SavedAssociationsRequest{Resource: slurmResource}).Associations
 		cancels = len(saved) == 0 || saved[0].Held == ""
 	})

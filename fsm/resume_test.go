@@ -43,7 +43,7 @@ func (c *centre) resume(discard ...string) *pb.ResumeResponse {
 }
 
 func (c *centre) heldKinds() (kinds []string) {
-	c.View(func(v *command.Reading) { kinds = system.HeldKinds(v) })
+	c.View(func(v *command.ReadView) { kinds = system.HeldKinds(v) })
 	return kinds
 }
 

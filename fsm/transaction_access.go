@@ -15,7 +15,7 @@ import (
 
 // A caller could use a transaction to grant itself a permission, use it, and roll everything back without leaving a
 // trace. This file detects steps that may widen the caller's access, so that such a transaction is audited. A node
-// or role is "old" if it existed before the transaction. Born is the unique id of a node.
+// or role is "old" if it existed before the transaction. NodeID is the unique id of a node.
 
 // An accessTracker notices steps that may give their caller access to an old node. It does not evaluate
 // permissions, so it also reports a changed access rule that grants nothing.
@@ -25,7 +25,7 @@ type accessTracker struct {
 	// knownRoles holds the roles that need no further check: the caller's roles at the first update, and roles
 	// gained since that give no access to an old node.
 	knownRoles map[path.Path]bool
-	// created has the Born of the nodes that the steps have created.
+	// created has the NodeID of the nodes that the steps have created.
 	created map[uint64]bool
 	widened bool
 }
@@ -50,12 +50,12 @@ func (a *accessTracker) addCreatedNodes(tx *command.Tx) {
 	existed := make(map[uint64]bool) // a renamed node also arrives at a new path
 	for before := range tree.NodesChangedSince(tx, a.mark) {
 		if before != nil {
-			existed[before.Born] = true
+			existed[before.NodeID] = true
 		}
 	}
 	for _, after := range tree.NodesChangedSince(tx, a.mark) {
-		if after != nil && !existed[after.Born] {
-			a.created[after.Born] = true
+		if after != nil && !existed[after.NodeID] {
+			a.created[after.NodeID] = true
 		}
 	}
 }
@@ -79,23 +79,23 @@ func (a *accessTracker) movedOldNode(tx *command.Tx) bool {
 	if tx.Format < permission.Format {
 		return false
 	}
-	formerly := make(map[path.Path]uint64) // the Born of the changed nodes, by their former paths
+	formerly := make(map[path.Path]uint64) // the NodeID of the changed nodes, by their former paths
 	for before := range tree.NodesChangedSince(tx, a.mark) {
 		if before != nil {
-			formerly[before.Path] = before.Born
+			formerly[before.Path] = before.NodeID
 		}
 	}
-	parents := make(map[uint64]uint64) // maps the Born of a changed node to that of its former parent
+	parents := make(map[uint64]uint64) // maps the NodeID of a changed node to that of its former parent
 	for before := range tree.NodesChangedSince(tx, a.mark) {
-		if before != nil && !a.created[before.Born] {
-			parents[before.Born] = cmp.Or(formerly[before.Path.Parent()], tree.RefTo(tx, before.Path.Parent()).Born)
+		if before != nil && !a.created[before.NodeID] {
+			parents[before.NodeID] = cmp.Or(formerly[before.Path.Parent()], tree.RefTo(tx, before.Path.Parent()).NodeID)
 		}
 	}
 	for _, after := range tree.NodesChangedSince(tx, a.mark) {
 		if after == nil {
 			continue
 		}
-		if former, ok := parents[after.Born]; ok && former != tree.RefTo(tx, after.Path.Parent()).Born {
+		if former, ok := parents[after.NodeID]; ok && former != tree.RefTo(tx, after.Path.Parent()).NodeID {
 			return true
 		}
 	}
@@ -103,7 +103,7 @@ func (a *accessTracker) movedOldNode(tx *command.Tx) bool {
 }
 
 func (a *accessTracker) isOld(tx *command.Tx, p path.Path) bool {
-	return !a.created[tree.RefTo(tx, p).Born]
+	return !a.created[tree.RefTo(tx, p).NodeID]
 }
 
 // gainedOldRole reports whether the caller has gained an old role, or a role that a clause or grant on an old node
@@ -133,8 +133,8 @@ func (a *accessTracker) isGrantedOldNode(tx *command.Tx, role path.Path) bool {
 	if permission.Grants.Empty(tx) {
 		return false
 	}
-	for grant := range permission.Grants.Naming(tx, tree.RefTo(tx, role).Born) {
-		if !a.created[grant.At.Born] {
+	for grant := range permission.Grants.Naming(tx, tree.RefTo(tx, role).NodeID) {
+		if !a.created[grant.At.NodeID] {
 			return true
 		}
 	}

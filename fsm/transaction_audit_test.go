@@ -25,7 +25,7 @@ func (c *txCentre) addVault() (grantRole, removeClause *pb.ChangeRequest) {
 	c.Clause("/account/vault", command.Spend, "/role/treasurer")
 	grant := &pb.Annotate{Path: "/user/clerk", Annotation: fsmtest.AppliedRole("/role/treasurer")}
 	remove := &pb.Unannotate{Path: "/account/vault", Tag: "clause", IfVersion: tree.AnyVersion}
-	c.View(func(v *command.Reading) { remove.Unique = tree.Clauses(v, "/account/vault")[0].Unique })
+	c.View(func(v *command.ReadView) { remove.Unique = tree.Clauses(v, "/account/vault")[0].Unique })
 	return &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Annotate{Annotate: grant}}}},
 		&pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Unannotate{Unannotate: remove}}}}
 }
@@ -118,7 +118,7 @@ func TestTransactionThatUsesItsOwnGrantOrMoveIsAudited(t *testing.T) {
 
 // auditOf returns the command and refusal of each line of a request, and all their details.
 func (c *txCentre) auditOf(requestID string) (lines []string, details string) {
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		for line := range audit.Lines.All(v) {
 			if line.Request == requestID {
 				lines = append(lines, strings.TrimSpace(line.Command+" "+line.Kind))

@@ -188,7 +188,7 @@ func TestTransactionThatIsUndoneLeavesLaterHistoryWhole(t *testing.T) {
 	c := newTxCentre(t)
 	undone := c.transaction(createStep("/user/ada"), staffStep("/user/ada"), createStep("/user/ada"))
 	c.Apply(fsmtest.Command(c.Operator, fsm.Transact, undone), fsmtest.Command(c.clerk, acl.Change, createStep("/user/bob")))
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		if cause, _ := kv.CauseAt(v, kv.Moment{Time: v.Time, Step: 1}); cause.By != "/user/clerk" {
 			t.Errorf("the entry's first change is by %q, want the clerk", cause.By)
 		}
@@ -209,7 +209,7 @@ func TestTransactionResponsesAreErased(t *testing.T) {
 		t.Fatalf("got %v, want a response that names the user", first)
 	}
 	var id uint64
-	c.View(func(v *command.Reading) { id = tree.RefTo(v, user).Born })
+	c.View(func(v *command.ReadView) { id = tree.RefTo(v, user).NodeID })
 	fsmtest.Must(c.Operator, erasure.Erase, &pb.ErasePersonRequest{Id: id})
 	for range 20 {
 		fsmtest.Must(c.Cluster, system.Tick, &statev1.TickRequest{})

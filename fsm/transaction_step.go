@@ -42,7 +42,7 @@ func CommandOfStep(step *anypb.Any) (*command.Definition, error) {
 	switch {
 	case call.Read, d != nil && d.AuditedRead:
 		return nil, fault.Invalid.New("%s cannot be in a transaction: it is a read-only query", call.Command)
-	case call.Alone, d == nil:
+	case call.Unbatched, d == nil:
 		return nil, fault.Invalid.New("%s cannot be in a transaction: it handles a secret or does other work outside the log, so call it separately", call.Command)
 	}
 	return d, nil

@@ -134,7 +134,7 @@ func (c *txCentre) instead(before fsmtest.Backup, commands ...*statev1.Command) 
 
 // observeState returns every row, which includes mail, the watch's events and the history of permissions, and
 // the answers of the cached evaluator.
-func observeState(v *command.Reading, withAudit bool) (lines []string) {
+func observeState(v *command.ReadView, withAudit bool) (lines []string) {
 	for key, value := range v.Dump() {
 		if withAudit || !strings.HasPrefix(string(key), "ledger/audit") {
 			lines = append(lines, string(key)+"="+string(value))
@@ -154,7 +154,7 @@ func (c *txCentre) wantStateOf(other *fsm.Machine, withAudit bool, req *pb.Trans
 	c.t.Helper()
 	view := other.View(command.Caller{})
 	defer view.Close()
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		got, want := observeState(v, withAudit), observeState(view, withAudit)
 		if !slices.Equal(got, want) {
 			c.t.Fatalf("state after %v (-want +got):\n%.3000s", req, cmp.Diff(want, got))

@@ -939,10 +939,11 @@ func proved(t *testing.T, credential string) *statev1.Caller {
 	parts := strings.Split(credential, ".")
 	var header struct{ Kid string }
 	var claims struct {
-		Sub, Jti    string
-		Iat, Exp    int64
-		Born, Epoch uint64
-		Amr         []string
+		Sub, Jti string
+		Iat, Exp int64
+		NodeID   uint64 `json:"born"`
+		Epoch    uint64
+		Amr      []string
 	}
 	for i, to := range []any{&header, &claims} {
 		text, err := base64.RawURLEncoding.DecodeString(parts[i])
@@ -955,7 +956,7 @@ func proved(t *testing.T, credential string) *statev1.Caller {
 	}
 	return &statev1.Caller{
 		Principal: claims.Sub, Method: claims.Amr[0], IssuedUnixNanos: claims.Iat * 1e9, ExpiresUnixNanos: claims.Exp * 1e9,
-		Born: claims.Born, Epoch: claims.Epoch, Session: claims.Jti, Key: header.Kid,
+		Born: claims.NodeID, Epoch: claims.Epoch, Session: claims.Jti, Key: header.Kid,
 	}
 }
 

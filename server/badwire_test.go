@@ -98,7 +98,7 @@ func signed(t *testing.T, cluster string, key token.SigningKey, at time.Time) st
 	t.Helper()
 	text, err := token.Sign(cluster, key, token.Claims{
 		ID: token.NewID(), Subject: "/workload/reader", Method: "vouch", IssuedAt: at.Truncate(time.Second),
-		ExpiresAt: at.Truncate(time.Second).Add(time.Hour), Born: 1,
+		ExpiresAt: at.Truncate(time.Second).Add(time.Hour), NodeID: 1,
 	})
 	if err != nil {
 		t.Fatal(err)

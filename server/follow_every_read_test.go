@@ -189,7 +189,7 @@ func (s *keySite) randomWrite(random *rand.Rand, owner *client.Client, step int)
 		examples := accessOf()
 		commands := slices.DeleteFunc(slices.Sorted(maps.Keys(examples)), func(name string) bool {
 			call, _ := api.Find(name)
-			return call.Read || call.Alone || strings.Contains(name, ".Identity/") // those could end the test's own credentials
+			return call.Read || call.Unbatched || strings.Contains(name, ".Identity/") // those could end the test's own credentials
 		})
 		write.method = pick(commands...)
 		write.request = s.exampleOf(examples[write.method], step)

@@ -78,7 +78,7 @@ type untrackedBackups struct {
 }
 
 // newest returns the newest untracked backup, or the zero value if there is none.
-func (u *untrackedBackups) newest(ctx context.Context, v *command.Reading) (backupPoint, error) {
+func (u *untrackedBackups) newest(ctx context.Context, v *command.ReadView) (backupPoint, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if restore, _ := system.LastRestore(v); restore.Index != u.restoredAt {

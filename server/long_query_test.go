@@ -22,7 +22,7 @@ import (
 func slowDown(t *testing.T, query *command.Definition, by time.Duration) <-chan time.Duration {
 	ask, runs := query.Ask, make(chan time.Duration, 100)
 	t.Cleanup(func() { query.Ask = ask })
-	query.Ask = func(v *command.Reading, req proto.Message) (proto.Message, error) {
+	query.Ask = func(v *command.ReadView, req proto.Message) (proto.Message, error) {
 		began := time.Now()
 		defer func() { runs <- time.Since(began) }()
 		for time.Since(began) < by {

@@ -36,11 +36,11 @@ func TestCallsReachDefinitions(t *testing.T) {
 		}
 		calls[c.Command] = c
 	}
-	calls[identity.RecordVouch.Name] = calls[identity.Vouch.Name] // its method submits the command
-	calls[drive.RecordRead.Name] = api.Call{Alone: true}          // so does a download
-	calls[identity.RecordRenewal.Name] = api.Call{Alone: true}    // and RenewCertificate
-	calls["history.record_read"] = api.Call{Alone: true}          // and each question about the past
-	calls["people.record_export"] = api.Call{Alone: true}         // and each export of a person
+	calls[identity.RecordVouch.Name] = calls[identity.Vouch.Name]  // its method submits the command
+	calls[drive.RecordRead.Name] = api.Call{Unbatched: true}       // so does a download
+	calls[identity.RecordRenewal.Name] = api.Call{Unbatched: true} // and RenewCertificate
+	calls["history.record_read"] = api.Call{Unbatched: true}       // and each question about the past
+	calls["people.record_export"] = api.Call{Unbatched: true}      // and each export of a person
 	view := fsm.New(kv.NewMemory()).View(command.Caller{})
 	defer view.Close()
 	for _, domain := range fsm.Domains {
@@ -57,7 +57,7 @@ func TestCallsReachDefinitions(t *testing.T) {
 				}
 				continue
 			}
-			if c.Alone {
+			if c.Unbatched {
 				continue // its method knows
 			}
 			response, err := d.DecodeAnswer(nil)
@@ -144,8 +144,8 @@ func TestMethodsOfServices(t *testing.T) {
 	for name, m := range methodsIn("acquired.v1") {
 		c, _ := api.Find(name)
 		method := strings.ToLower(string(m.Parent().Name())) + "." + string(m.Name())
-		if written[method] != c.Alone {
-			t.Errorf("%s goes alone: %t; it has a Go method: %t", name, c.Alone, written[method])
+		if written[method] != c.Unbatched {
+			t.Errorf("%s goes alone: %t; it has a Go method: %t", name, c.Unbatched, written[method])
 		}
 	}
 }

@@ -53,7 +53,7 @@ func TestTransactionWithEveryCall(t *testing.T) {
 			}
 			got := try(m.Input().FullName())
 			refused := strings.Contains(got, "cannot be in a transaction")
-			if want := call.Read || call.Alone || slices.Contains(documented, call.Command); refused != want {
+			if want := call.Read || call.Unbatched || slices.Contains(documented, call.Command); refused != want {
 				t.Errorf("%s: got %s, want it refused by name: %t", name, got, want)
 			}
 			if secret := secretIn(m.Input(), nil) + secretIn(m.Output(), nil); secret != "" && !refused {

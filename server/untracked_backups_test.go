@@ -19,7 +19,7 @@ func TestBackupsFromFormat7StillCount(t *testing.T) {
 	}
 	var running untrackedBackups
 	wantNewest := func(when string, want uint64) {
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			for node, backups := range map[string]*untrackedBackups{"running": &running, "restarted": {}} {
 				if got, err := backups.newest(t.Context(), v); err != nil || got.index != want {
 					t.Errorf("%s, on a %s node: got index %d, %v; want %d", when, node, got.index, err, want)

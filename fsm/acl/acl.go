@@ -71,7 +71,7 @@ type subject struct {
 	// operator grants every permission on every existing path.
 	operator bool
 	// disabled makes check and checkNode deny every permission; wouldAllow ignores it. It is only set when
-	// a query asks about another principal, because identity.Standing has already rejected a disabled
+	// a query asks about another principal, because identity.CheckCredential has already rejected a disabled
 	// caller.
 	disabled bool
 	// querying is set in a query. An auditor's permissions only apply there.
@@ -99,7 +99,7 @@ type subject struct {
 
 // BarrenFor returns a function that reports whether an existing path is "barren": the caller is certain to lack one
 // of the operations everywhere below the path. Listings use the function to skip whole subtrees.
-func BarrenFor(v *command.Reading, operations ...command.Operation) func(path.Path) bool {
+func BarrenFor(v *command.ReadView, operations ...command.Operation) func(path.Path) bool {
 	who := callerOf(v)
 	return func(p path.Path) bool { return who.refusedBelow(p, operations...) }
 }
@@ -119,7 +119,7 @@ func MayOne(r kv.Reader, caller *command.Caller, now int64, operations ...comman
 }
 
 // callerOf returns the caller of a query as a subject.
-func callerOf(v *command.Reading) subject { return subjectOf(v, v.Time, &v.Caller) }
+func callerOf(v *command.ReadView) subject { return subjectOf(v, v.Time, &v.Caller) }
 
 func subjectOf(r kv.Reader, now int64, caller *command.Caller) subject {
 	return subject{
@@ -131,7 +131,7 @@ func subjectOf(r kv.Reader, now int64, caller *command.Caller) subject {
 
 // subjectNamed returns the subject that a query asks about. An empty name means the caller. It does
 // not authorize the question: see mayAskAbout and newQuestion.
-func subjectNamed(v *command.Reading, name string) (subject, error) {
+func subjectNamed(v *command.ReadView, name string) (subject, error) {
 	if name == "" {
 		return callerOf(v), nil
 	}

@@ -15,7 +15,7 @@ const tagEmail = "email"
 
 // SeesAddress reports whether the caller of a query may see a principal's e-mail address. Every query
 // that returns one follows this rule. The audit log is stricter: it requires Read on the principal.
-func SeesAddress(v *command.Reading, p path.Path) bool {
+func SeesAddress(v *command.ReadView, p path.Path) bool {
 	who := callerOf(v)
 	return who.seesAddress(p)
 }

@@ -47,7 +47,7 @@ func TestAgreesWithTheReference(t *testing.T) {
 
 // moment is a state of the machine with its description, which never change.
 type moment struct {
-	v *command.Reading
+	v *command.ReadView
 	w world
 	// paths are those that are asked about.
 	paths []string
@@ -56,7 +56,7 @@ type moment struct {
 // play compares the state, changes it, and goes on so; the states before stay
 // open. It gives how many answers were compared.
 func (s *workshop) play(rounds int, before []moment) (compared int) {
-	s.m.View(func(v *command.Reading) {
+	s.m.View(func(v *command.ReadView) {
 		slices.Sort(s.ever)
 		s.ever = slices.Compact(s.ever)
 		at := moment{v: v, w: s.w.clone(), paths: slices.Clone(s.ever)}
@@ -89,7 +89,7 @@ func (who somebody) caller() command.Caller {
 }
 
 // ask asks as somebody.
-func ask[Req, Res proto.Message](v *command.Reading, who somebody, q command.Query[Req, Res], req Req) (Res, error) {
+func ask[Req, Res proto.Message](v *command.ReadView, who somebody, q command.Query[Req, Res], req Req) (Res, error) {
 	as := *v
 	as.Caller = who.caller()
 	return fsm.Ask(&as, q, req)

@@ -70,7 +70,7 @@ func (s *smallTree) drawClause() *pb.Clause {
 // permissions asks the evaluator about everything.
 func (s *smallTree) permissions() map[permission]bool {
 	all := make(map[permission]bool)
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		for user := range 1 << len(smallTreeRoles) {
 			for _, o := range []command.Operation{command.View, command.Read, command.Write} {
 				may := acl.MayOne(v, &command.Caller{Principal: userWithRoles(user)}, v.Time, o)

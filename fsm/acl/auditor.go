@@ -13,7 +13,7 @@ import (
 //
 // Clauses could not express this, because every project and account has its own clauses, which are written by the
 // people being audited. The rule only applies to queries, because some commands require no more than Read.
-func IsAuditor(v *command.Reading) bool {
+func IsAuditor(v *command.ReadView) bool {
 	who := callerOf(v)
 	return who.isAuditor()
 }
@@ -41,7 +41,7 @@ func auditorMay(o command.Operation, p path.Path) bool {
 
 func isQuery(r kv.Reader) bool {
 	switch r.(type) {
-	case *command.Reading, *kv.View:
+	case *command.ReadView, *kv.View:
 		return true
 	}
 	return false

@@ -28,7 +28,7 @@ const MaxChecks = 10_000
 //
 // It is the equivalent of Check for programs that hold the state themselves and have already
 // authenticated the principal. It ignores v.Caller.
-func May(v *command.Reading, principal path.Path, o command.Operation, p path.Path) (allowed, visible bool) {
+func May(v *command.ReadView, principal path.Path, o command.Operation, p path.Path) (allowed, visible bool) {
 	principalNode, target := tree.FindBoth(v, principal, p)
 	if principalNode == nil {
 		return false, false
@@ -71,7 +71,7 @@ type question struct {
 
 // newQuestion authorizes a query about a principal's access. An empty principal means the caller. Asking
 // about another principal requires Read on it, unless paths are given and mayAskOnAll accepts them.
-func newQuestion(v *command.Reading, principal string, paths ...string) (question, error) {
+func newQuestion(v *command.ReadView, principal string, paths ...string) (question, error) {
 	about, err := subjectNamed(v, principal)
 	if err != nil {
 		return question{}, err
@@ -108,7 +108,7 @@ func (q *question) exceedsReadOnlyKey(o command.Operation) bool {
 // the path up, so the result does not reveal whether the path exists.
 func (q *question) isOutsideKey(p path.Path) bool { return !q.limits.Covers(q.about.r, p) }
 
-func answerCheck(v *command.Reading, req *pb.CheckRequest) (*pb.CheckResponse, error) {
+func answerCheck(v *command.ReadView, req *pb.CheckRequest) (*pb.CheckResponse, error) {
 	q, err := newQuestion(v, req.Principal, req.Path)
 	if err != nil {
 		return nil, err
@@ -131,7 +131,7 @@ func answerCheck(v *command.Reading, req *pb.CheckRequest) (*pb.CheckResponse, e
 
 // answerCheckMany returns a bit mask for each path: bit j of Allowed[i] is set if operation j is allowed
 // on path i.
-func answerCheckMany(v *command.Reading, req *pb.CheckManyRequest) (*pb.CheckManyResponse, error) {
+func answerCheckMany(v *command.ReadView, req *pb.CheckManyRequest) (*pb.CheckManyResponse, error) {
 	q, err := newQuestion(v, req.Principal, req.Paths...)
 	if err != nil {
 		return nil, err
@@ -174,7 +174,7 @@ func answerCheckMany(v *command.Reading, req *pb.CheckManyRequest) (*pb.CheckMan
 	return res, nil
 }
 
-func answerCapabilities(v *command.Reading, req *pb.CapabilitiesRequest) (*pb.CapabilitiesResponse, error) {
+func answerCapabilities(v *command.ReadView, req *pb.CapabilitiesRequest) (*pb.CapabilitiesResponse, error) {
 	q, err := newQuestion(v, req.Principal, req.Path)
 	if err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ import (
 
 func wantAccessChanged(t *testing.T, m *fsmtest.Machine) {
 	t.Helper()
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if v.AccessChanged != v.Index {
 			t.Errorf("got the last change of access at index %d, want %d", v.AccessChanged, v.Index)
 		}
@@ -59,7 +59,7 @@ func TestErasureStepChangesAccess(t *testing.T) {
 	m.Upgrade()
 	m.Principal("/user/ada")
 	var id uint64
-	m.View(func(v *command.Reading) { id = tree.Find(v, "/user/ada").Born })
+	m.View(func(v *command.ReadView) { id = tree.Find(v, "/user/ada").NodeID })
 	fsmtest.Must(m.Operator, erasure.Erase, &pb.ErasePersonRequest{Id: id})
 	m.Apply()
 	wantAccessChanged(t, m)

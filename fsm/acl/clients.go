@@ -15,7 +15,7 @@ func mayListClients(kv.Reader, *pb.ClientsRequest) ([]command.Need, error) {
 	return []command.Need{{Operation: command.Read, Path: path.Root}}, nil
 }
 
-func listClients(v *command.Reading, _ *pb.ClientsRequest) (*pb.ClientsResponse, error) {
+func listClients(v *command.ReadView, _ *pb.ClientsRequest) (*pb.ClientsResponse, error) {
 	names, res := NamesFor(v, &v.Caller, v.Time), &pb.ClientsResponse{}
 	for _, c := range identity.AllClients(v) {
 		// Skip the clients that the caller may not View, and replace hidden roles with placeholders.

@@ -60,7 +60,7 @@ type difference struct {
 
 // newComparison prepares to compare the state v with tx, in which the changes have been applied. It lists
 // the principals and paths that are in scope and match the page's filters.
-func newComparison(v *command.Reading, tx *command.Tx, scope changeScope, page *simulationPage) (*comparison, error) {
+func newComparison(v *command.ReadView, tx *command.Tx, scope changeScope, page *simulationPage) (*comparison, error) {
 	c := &comparison{
 		before:          newSide(v, v.Time, &v.Caller),
 		after:           newSide(tx, v.Time, &v.Caller),
@@ -164,7 +164,7 @@ func pathsNaming(r kv.Reader, subject path.Path) (paths []path.Path) {
 		return nil
 	}
 	for _, t := range permission.Tables {
-		for rule := range t.Naming(r, n.Born) {
+		for rule := range t.Naming(r, n.NodeID) {
 			paths = append(paths, rule.At.Path)
 		}
 	}
@@ -230,8 +230,8 @@ func (c *comparison) ownPartsOf(principal comparedPath) ([]*part, map[*part]bool
 	if c.own.under == nil {
 		return nil, nil
 	}
-	oldID := tree.RefTo(c.before.r, principal.path).Born
-	newID := tree.RefTo(c.after.r, principal.path).Born
+	oldID := tree.RefTo(c.before.r, principal.path).NodeID
+	newID := tree.RefTo(c.after.r, principal.path).NodeID
 	return c.own.lookup(oldID, newID)
 }
 

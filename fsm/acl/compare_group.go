@@ -152,7 +152,7 @@ func (o *ownParts) addSubjects(marked markedPath) {
 	for _, t := range permission.Tables {
 		for rule := range t.At(marked.side.r, marked.path) {
 			if !rule.Subject.IsGroup() {
-				o.bySubject[rule.Subject.Born] = append(o.bySubject[rule.Subject.Born], marked)
+				o.bySubject[rule.Subject.NodeID] = append(o.bySubject[rule.Subject.NodeID], marked)
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func TestSecondContactIsRefused(t *testing.T) {
 		m.Leaf("/user/bo")
 		wantInUse := func(want string) {
 			t.Helper()
-			m.View(func(v *command.Reading) {
+			m.View(func(v *command.ReadView) {
 				if name, address := notify.ContactOf(v, "/user/bo", v.Time); name+address != want {
 					t.Errorf("the %s in use is %q, want %q", tag, name+address, want)
 				}

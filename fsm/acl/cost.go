@@ -28,7 +28,7 @@ func costOfCheck(n *tree.Node, source *policy.Source) int {
 // sourceOf computes the price of compiling a node's clauses with applyClauses. above is the nearest ancestor that
 // has clauses, or nil. The Sets and Roles of the result include the inherited sets and roles.
 func sourceOf(n *tree.Node, clauses []tree.Clause, above *policy.Source) *policy.Source {
-	s := &policy.Source{Born: n.Born, Above: above}
+	s := &policy.Source{NodeID: n.NodeID, Above: above}
 	for i := range clauses {
 		s.Sets += len(clauses[i].Sets)
 		for _, set := range clauses[i].Sets {
@@ -46,11 +46,11 @@ func sourceOf(n *tree.Node, clauses []tree.Clause, above *policy.Source) *policy
 	return s
 }
 
-// chargeSources charges for a source and its ancestors, but only once for each node id (Born) and version of the
+// chargeSources charges for a source and its ancestors, but only once for each node id (NodeID) and version of the
 // clauses (stamp).
 func chargeSources(meter *worklimit.Meter, stamp uint64, s *policy.Source) {
 	// If a source has already been charged, so have its ancestors.
-	for s != nil && meter.ChargeOnce(worklimit.Key{Stamp: stamp, ID: s.Born}, s.Cost) {
+	for s != nil && meter.ChargeOnce(worklimit.Key{Stamp: stamp, ID: s.NodeID}, s.Cost) {
 		s = s.Above
 	}
 }

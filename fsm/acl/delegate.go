@@ -49,7 +49,7 @@ func mayDelegate(_ kv.Reader, req *pb.DelegateRequest) ([]command.Need, error) {
 	return needs, nil
 }
 
-func answerDelegate(v *command.Reading, req *pb.DelegateRequest) (*pb.DelegateResponse, error) {
+func answerDelegate(v *command.ReadView, req *pb.DelegateRequest) (*pb.DelegateResponse, error) {
 	p, err := path.Parse(req.Path)
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func answerDelegate(v *command.Reading, req *pb.DelegateRequest) (*pb.DelegateRe
 }
 
 // delegatedAt returns the roles that the path's data-info annotation lists for delegation.
-func delegatedAt(v *command.Reading, p path.Path) (roles []path.Path, err error) {
+func delegatedAt(v *command.ReadView, p path.Path) (roles []path.Path, err error) {
 	for _, text := range tree.Texts(v, p) {
 		if text.Tag != tree.TagDataInfo || !text.InForce(v.Time) {
 			continue
@@ -97,7 +97,7 @@ func delegatedAt(v *command.Reading, p path.Path) (roles []path.Path, err error)
 }
 
 // providerOf returns the credential provider that is set on the path or, failing that, on its nearest ancestor.
-func providerOf(v *command.Reading, p path.Path) (string, error) {
+func providerOf(v *command.ReadView, p path.Path) (string, error) {
 	text := inheritedProvider(v, v.Time, p)
 	if text == "" {
 		return "", fault.NotFound.New("no credential provider is configured for %s", p).With("path", string(p))

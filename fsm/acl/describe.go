@@ -20,7 +20,7 @@ func mayDescribe(_ kv.Reader, req *pb.DescribeRequest) ([]command.Need, error) {
 	return mayView(req.Path)
 }
 
-func answerDescribe(v *command.Reading, req *pb.DescribeRequest) (*pb.DescribeResponse, error) {
+func answerDescribe(v *command.ReadView, req *pb.DescribeRequest) (*pb.DescribeResponse, error) {
 	p, err := path.Parse(req.Path)
 	if err != nil {
 		return nil, err

@@ -25,13 +25,13 @@ import (
 //
 // The response's CheckAgain tells the caller that earlier results of Check might be stale. This query only
 // sets it for nodes that were created, removed or moved. The server covers other changes with
-// command.Reading.AccessChanged, which is not part of the replicated state.
+// command.ReadView.AccessChanged, which is not part of the replicated state.
 var Watch = command.DefineQuery(&Commands, "acl.watch", command.Public[*pb.WatchRequest], answerWatch)
 
 // WatchPage is the number of events that Watch examines before it ends the page at the next change of index.
 const WatchPage = 1000
 
-func answerWatch(v *command.Reading, req *pb.WatchRequest) (*pb.WatchResponse, error) {
+func answerWatch(v *command.ReadView, req *pb.WatchRequest) (*pb.WatchResponse, error) {
 	under := path.Root
 	if req.Under != "" {
 		var err error
@@ -95,7 +95,7 @@ func (w *watcher) maySeeEvent(e *tree.Event) bool {
 		return true
 	}
 	// A denial of View hides the event, whether the denial applied at the time of the event or applies now.
-	if len(e.Denied) > 0 && slices.Contains(e.Denied, w.self().Born) || w.deniedOn(e.Path).has(command.View) {
+	if len(e.Denied) > 0 && slices.Contains(e.Denied, w.self().NodeID) || w.deniedOn(e.Path).has(command.View) {
 		return false
 	}
 	if !e.Hidden && w.meetsClausesOf(e) {

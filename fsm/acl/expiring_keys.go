@@ -28,7 +28,7 @@ func mayListExpiringKeys(r kv.Reader, req *pb.ExpiringAccessKeysRequest) ([]comm
 	return command.Public(r, req)
 }
 
-func listExpiringKeys(v *command.Reading, req *pb.ExpiringAccessKeysRequest) (*pb.ExpiringAccessKeysResponse, error) {
+func listExpiringKeys(v *command.ReadView, req *pb.ExpiringAccessKeysRequest) (*pb.ExpiringAccessKeysResponse, error) {
 	limit, err := command.Lines(req.Limit)
 	if err != nil {
 		return nil, err

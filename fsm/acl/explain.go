@@ -45,7 +45,7 @@ func mayExplain(_ kv.Reader, req *pb.ExplainRequest) ([]command.Need, error) {
 	return needs, nil
 }
 
-func answerExplain(v *command.Reading, req *pb.ExplainRequest) (*pb.ExplainResponse, error) {
+func answerExplain(v *command.ReadView, req *pb.ExplainRequest) (*pb.ExplainResponse, error) {
 	q, err := newQuestion(v, req.Principal, req.Path)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ func TestExplainAgreesWithTheReference(t *testing.T) {
 			s := newWorkshop(t, seed+i)
 			s.furnish()
 			s.mutate()
-			s.m.View(func(v *command.Reading) {
+			s.m.View(func(v *command.ReadView) {
 				at := moment{v: v, w: s.w, paths: s.ever}
 				for range 300 {
 					at.compareExplain(s)

@@ -23,7 +23,7 @@ const MaxExportBytes = 4 << 20
 
 func mayExport(_ kv.Reader, req *pb.ExportRequest) ([]command.Need, error) { return mayView(req.Path) }
 
-func answerExport(v *command.Reading, req *pb.ExportRequest) (*pb.ExportResponse, error) {
+func answerExport(v *command.ReadView, req *pb.ExportRequest) (*pb.ExportResponse, error) {
 	p, err := path.Parse(req.Path)
 	if err != nil {
 		return nil, err

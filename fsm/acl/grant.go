@@ -71,7 +71,7 @@ func (c *changer) parsePermissions(req permissionRequest, removedFrom *permissio
 	if err := who.require(command.Admin, n.Path); err != nil {
 		return change, err
 	}
-	change.at = permission.Node{Path: n.Path, Born: n.Born}
+	change.at = permission.Node{Path: n.Path, NodeID: n.NodeID}
 	for _, name := range req.GetTo() {
 		if removedFrom != nil && isStandIn(name) && !who.mayView(path.Path(name)) {
 			change.hidden = append(change.hidden, who.hiddenSubjects(removedFrom, n.Path, name)...)
@@ -144,7 +144,7 @@ func (s *subject) findSubject(name string) (permission.Node, error) {
 	case !tree.IsRole(n) && !identity.IsPrincipal(n):
 		return permission.Node{}, fault.Invalid.New("%s is a directory: name a role, a user, a workload or a project", p).With("field", "to")
 	}
-	return permission.Node{Path: p, Born: n.Born}, nil
+	return permission.Node{Path: p, NodeID: n.NodeID}, nil
 }
 
 func memberRoleOf(project path.Path) path.Path {

@@ -16,7 +16,7 @@ import (
 )
 
 // This file lists grants and denials, both of which it calls rules. A rule's subject is the principal, the role or
-// "everyone" to which it applies. Subjects are compared by their node ids (Born).
+// "everyone" to which it applies. Subjects are compared by their node ids (NodeID).
 
 // Permissions lists grants and denials.
 var Permissions = command.DefineQuery(&Commands, "permission.list", mayListPermissions, listPermissions)
@@ -45,7 +45,7 @@ type listedRule struct {
 	position string
 }
 
-func listPermissions(v *command.Reading, req *pb.ListPermissionsRequest) (*pb.ListPermissionsResponse, error) {
+func listPermissions(v *command.ReadView, req *pb.ListPermissionsRequest) (*pb.ListPermissionsResponse, error) {
 	list, err := parsePermissionList(v, req)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func listPermissions(v *command.Reading, req *pb.ListPermissionsRequest) (*pb.Li
 	return res, nil
 }
 
-func parsePermissionList(v *command.Reading, req *pb.ListPermissionsRequest) (list *permissionList, err error) {
+func parsePermissionList(v *command.ReadView, req *pb.ListPermissionsRequest) (list *permissionList, err error) {
 	list = &permissionList{who: callerOf(v), inherited: req.Inherited}
 	if list.path, err = path.Parse(cmp.Or(req.Path, string(path.Root))); err != nil {
 		return nil, err
@@ -118,7 +118,7 @@ func (l *permissionList) candidates(t *permission.Table, from permission.Key) it
 			parts = append(parts, t.AtFrom(r, above, from))
 		}
 	case l.to != nil:
-		parts = append(parts, t.NamingFrom(r, l.to.Born, max(from, permission.Key(l.path))))
+		parts = append(parts, t.NamingFrom(r, l.to.NodeID, max(from, permission.Key(l.path))))
 	default:
 		parts = append(parts, t.AtFrom(r, l.path, from), t.Below(r, l.path, from))
 	}
@@ -143,7 +143,7 @@ func (l *permissionList) shows(rule *permission.Rule) bool {
 		judgedAt = l.path
 	}
 	switch {
-	case l.to != nil && rule.Subject.Born != l.to.Born, !l.path.Covers(judgedAt), !l.who.mayView(judgedAt):
+	case l.to != nil && rule.Subject.NodeID != l.to.NodeID, !l.path.Covers(judgedAt), !l.who.mayView(judgedAt):
 		return false
 	case rule.Subject != permission.Everyone && tree.Ref(rule.Subject).Find(l.who.r) == nil: // it is being deleted
 		return false

@@ -216,7 +216,7 @@ func TestAPersonWithManyGrantsCanBeRemoved(t *testing.T) {
 			t.Fatalf("%d entries after her removal, the grants are %v, %v, and the readers %v", entries, left, err, readers)
 		}
 		m.Apply()
-		m.View(func(v *command.Reading) { hasRules = rules.Grants.MarkAt(v, "/data/f9999") != nil })
+		m.View(func(v *command.ReadView) { hasRules = rules.Grants.MarkAt(v, "/data/f9999") != nil })
 	}
 }
 
@@ -258,7 +258,7 @@ func TestGrantsExpire(t *testing.T) {
 	wantWarning(t, m.Operator, "/user/ann still has grants of Read below /data, such as on /data/unit/set", revoking("/data", "/user/ann", "Read"))
 	must(t, m.Operator, granting("/data/own", "/role/member", end, "Share"))
 	wantWarning(t, m.Operator, "the grant of Share to /role/member was to expire at "+calendar.Format(end)+", and now has no end", granting("/data/own", "/role/member", 0, "Share"))
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		ann := somebody{path: "/user/ann"}.caller()
 		if got := acl.AllowedUntil(v, &ann, "/data/unit/set", []command.Operation{command.Read}, v.Time, 2*end); got != end {
 			t.Errorf("she is allowed until %d, want %d", got, end)
@@ -541,7 +541,7 @@ func TestAQuickPreviewGivesUp(t *testing.T) {
 	}
 	must(t, m.Operator, changes...)
 	req := &pb.PreviewPermissionsRequest{Proposal: &pb.PreviewPermissionsRequest_Change{Change: changed(granting("/data", "everyone", 0, "Read"))}}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		counted := *v
 		counted.View, req.Quick = v.CountingWork(), true
 		if _, err := ask(&counted, somebody{operator: true}, acl.Preview, req); fault.KindOf(err) != fault.Exhausted {
@@ -560,8 +560,8 @@ func TestAGrantToVouchEndsLoginsByName(t *testing.T) {
 	m.Principal("/user/ann")
 	fsmtest.Must(m.Operator, acl.Change, &pb.ChangeRequest{Demo: new(true)})
 	byName := func() (err error) {
-		m.View(func(v *command.Reading) {
-			err = identity.Standing(v, &command.Caller{Principal: path.Path("/user/ann"), Method: command.ByName}, v.Time)
+		m.View(func(v *command.ReadView) {
+			err = identity.CheckCredential(v, &command.Caller{Principal: path.Path("/user/ann"), Method: command.ByName}, v.Time)
 		})
 		return err
 	}

@@ -157,7 +157,7 @@ func (s *subject) mayApplyRolesSomewhere() bool {
 		return true
 	}
 	for _, to := range s.grantSubjects() {
-		for grant := range permission.Grants.NamingFrom(s.r, to.Born, permission.Key(tree.Users)) {
+		for grant := range permission.Grants.NamingFrom(s.r, to.NodeID, permission.Key(tree.Users)) {
 			if grant.Has(s.now, command.ApplyRole, command.Admin) && canHoldRoles(grant.At.Path) {
 				return true
 			}
@@ -191,7 +191,7 @@ func (c *changer) remainingAccess(who *subject, name string, o command.Operation
 func (c *changer) remainingBelow(who *subject, name string, o command.Operation, p path.Path) string {
 	start, end := permission.RangeBelow(p)
 	caller := c.caller()
-	for grant := range permission.Grants.NamingFrom(c.tx, who.ruleSubject().Born, permission.Key(start)) {
+	for grant := range permission.Grants.NamingFrom(c.tx, who.ruleSubject().NodeID, permission.Key(start)) {
 		if grant.At.Path >= end {
 			break
 		}

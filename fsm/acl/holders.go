@@ -21,7 +21,7 @@ func mayAskHolders(_ kv.Reader, req *pb.PermissionHoldersRequest) ([]command.Nee
 	return mayView(req.Path)
 }
 
-func answerHolders(v *command.Reading, req *pb.PermissionHoldersRequest) (*pb.PermissionHoldersResponse, error) {
+func answerHolders(v *command.ReadView, req *pb.PermissionHoldersRequest) (*pb.PermissionHoldersResponse, error) {
 	p, err := path.Parse(req.Path)
 	if err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func isDeniedToAny(r kv.Reader, now int64, p path.Path, operations ...command.Op
 // principalAt returns the subject for a principal's node. It has the roles that the tree gives the principal,
 // and none from a token.
 func principalAt(r kv.Reader, now int64, n *tree.Node) subject {
-	return subject{r: r, now: now, principal: n.Path, node: permission.Node{Path: n.Path, Born: n.Born}, closure: identity.Held(r, n, now)}
+	return subject{r: r, now: now, principal: n.Path, node: permission.Node{Path: n.Path, NodeID: n.NodeID}, closure: identity.Held(r, n, now)}
 }
 
 // hasOwnRules reports whether a grant or denial that applies to a path names the subject itself.

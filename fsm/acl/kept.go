@@ -114,5 +114,5 @@ func isNamedByRules(tx *command.Tx, role path.Path) bool {
 	for range tree.ClausesNaming(tx, role) {
 		return true
 	}
-	return !permission.Grants.Empty(tx) && permission.Grants.Names(tx, tree.RefTo(tx, role).Born)
+	return !permission.Grants.Empty(tx) && permission.Grants.Names(tx, tree.RefTo(tx, role).NodeID)
 }

@@ -23,7 +23,7 @@ func mayView(name string) ([]command.Need, error) {
 	return []command.Need{{Operation: command.View, Path: p}}, nil
 }
 
-func answerList(v *command.Reading, req *pb.ListRequest) (*pb.ListResponse, error) {
+func answerList(v *command.ReadView, req *pb.ListRequest) (*pb.ListResponse, error) {
 	p, err := path.Parse(req.Path)
 	if err != nil {
 		return nil, err

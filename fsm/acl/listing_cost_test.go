@@ -80,7 +80,7 @@ func (f *fileServer) changeMembership() {
 var listingNames = []string{"WhatCan", "WhoCan"}
 
 // workOf returns the units of work of the service's queries.
-func (f *fileServer) workOf(queries func(*command.Reading)) int64 {
+func (f *fileServer) workOf(queries func(*command.ReadView)) int64 {
 	v := f.machine.View(fileService.caller())
 	defer v.Close()
 	counted := *v
@@ -91,7 +91,7 @@ func (f *fileServer) workOf(queries func(*command.Reading)) int64 {
 
 // whatCan checks the number of paths in a page, and returns its units of work.
 func (f *fileServer) whatCan(t testing.TB, req *pb.WhatCanRequest, want int) int64 {
-	return f.workOf(func(v *command.Reading) {
+	return f.workOf(func(v *command.ReadView) {
 		answer, err := acl.WhatCan.Ask(v, req)
 		res, _ := answer.(*pb.WhatCanResponse)
 		if err != nil || len(res.Paths) != want {
@@ -119,7 +119,7 @@ func (f *fileServer) list(t testing.TB, listing string, i int) int64 {
 	if listing == "WhatCan" {
 		return f.whatCan(t, &pb.WhatCanRequest{Principal: fileUser(i % f.users), Operation: "Read"}, f.readable())
 	}
-	return f.workOf(func(v *command.Reading) {
+	return f.workOf(func(v *command.ReadView) {
 		answer, err := acl.WhoCan.Ask(v, &pb.WhoCanRequest{Path: fmt.Sprintf(f.folder, i%f.groups), Operation: "Read"})
 		res, _ := answer.(*pb.WhoCanResponse)
 		if got := len(res.GetPrincipals()); err != nil || got != 23 && got != 24 {
@@ -242,7 +242,7 @@ func TestRepeatedWhatCanAgreesWithTheReference(t *testing.T) {
 					s.mutateOnce()
 				}
 				s.apply()
-				s.m.View(func(v *command.Reading) {
+				s.m.View(func(v *command.ReadView) {
 					for range 2 * warmUpQueries {
 						s.compareWhatCanWithReference(v, pick(s, asked))
 					}
@@ -256,7 +256,7 @@ func TestRepeatedWhatCanAgreesWithTheReference(t *testing.T) {
 	}
 }
 
-func (s *workshop) compareWhatCanWithReference(v *command.Reading, operation string) {
+func (s *workshop) compareWhatCanWithReference(v *command.ReadView, operation string) {
 	about, under := pick(s, s.w.holders()), "/"
 	if s.oneIn(3) {
 		under = pick(s, s.ever)

@@ -23,7 +23,7 @@ func (g *lockoutGuard) noteGrantsOf(tx *command.Tx, p path.Path) {
 	if permission.Grants.Empty(tx) {
 		return
 	}
-	for _, at := range g.grantedPaths(tx, tree.RefTo(tx, p).Born) {
+	for _, at := range g.grantedPaths(tx, tree.RefTo(tx, p).NodeID) {
 		g.noteRuleChange(at, command.Admin)
 	}
 }
@@ -87,10 +87,10 @@ func (s *orphanSearch) grantedToAffectedGroups() (paths []path.Path) {
 	if permission.Grants.Empty(s.tx) {
 		return nil
 	}
-	paths = s.guard.grantedPaths(s.tx, permission.Everyone.Born)
+	paths = s.guard.grantedPaths(s.tx, permission.Everyone.NodeID)
 	for _, role := range s.guard.affectedRoles {
 		if n := tree.Find(s.tx, role); n != nil {
-			paths = append(paths, s.guard.grantedPaths(s.tx, n.Born)...)
+			paths = append(paths, s.guard.grantedPaths(s.tx, n.NodeID)...)
 		}
 	}
 	return paths

@@ -14,7 +14,7 @@ import (
 // principal made earlier, and that is carried out later. A removed or disabled principal may do nothing.
 func Permits(r kv.Reader, now int64, principal path.Path, o command.Operation, p path.Path) bool {
 	n := tree.Find(r, principal)
-	if !identity.IsPrincipal(n) || Barred(r, tree.Ref{Path: principal, Born: n.Born}, identity.Present) {
+	if !identity.IsPrincipal(n) || Barred(r, tree.Ref{Path: principal, NodeID: n.NodeID}, identity.Present) {
 		return false
 	}
 	who := subject{r: r, now: now, principal: principal, closure: identity.Held(r, n, now)}

@@ -26,7 +26,7 @@ func TestPermits(t *testing.T) {
 	m.Annotate("/user/team", fsmtest.AppliedRole("/role/reader"))
 	m.Principal("/user/team/member")
 	permitted := func(who path.Path, o command.Operation, at path.Path) (allowed bool) {
-		m.View(func(v *command.Reading) { allowed = acl.Permits(v, v.Time, who, o, at) })
+		m.View(func(v *command.ReadView) { allowed = acl.Permits(v, v.Time, who, o, at) })
 		return allowed
 	}
 	for _, test := range []struct {

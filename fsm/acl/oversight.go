@@ -143,7 +143,7 @@ type History struct {
 }
 
 // HistoryFor returns the History of the caller of a query.
-func HistoryFor(v *command.Reading) *History {
+func HistoryFor(v *command.ReadView) *History {
 	return &History{callerOf(v), identity.CallerRoles(v, &v.Caller, v.Time)}
 }
 
@@ -161,7 +161,7 @@ func (h *History) Reads(ref tree.Ref) bool {
 		return false
 	}
 	// Use the nearest ancestor that already existed when the removed project was created.
-	ancestor := tree.NearestAsOf(h.who.r, ref.Path.Parent(), tree.IndexOfBirth(ref.Born))
+	ancestor := tree.NearestAsOf(h.who.r, ref.Path.Parent(), tree.IndexOfBirth(ref.NodeID))
 	return h.oversees(ancestor)
 }
 
@@ -182,7 +182,7 @@ func (h *History) MayAsOf(ref tree.Ref, index uint64, operations ...command.Oper
 	n := ref.Find(h.who.r)
 	if n == nil {
 		n = tree.NearestAsOf(h.who.r, ref.Path, index)
-		if ref.Born != 0 && n.Path == ref.Path { // another node took the path at the same index
+		if ref.NodeID != 0 && n.Path == ref.Path { // another node took the path at the same index
 			n = tree.NearestAsOf(h.who.r, ref.Path.Parent(), index)
 		}
 		if tree.IsProject(ref.Path) && n.Path != ref.Path {

@@ -137,7 +137,7 @@ func (s *subject) eachRule(t *permission.Table, p path.Path, visit func(*permiss
 				}
 			}
 		}
-		if mark.HasPrincipals && s.self().Born != 0 {
+		if mark.HasPrincipals && s.self().NodeID != 0 {
 			if rule := t.Find(s.r, above, s.self()); rule != nil {
 				visit(rule)
 			}
@@ -145,7 +145,7 @@ func (s *subject) eachRule(t *permission.Table, p path.Path, visit func(*permiss
 	}
 }
 
-// self returns the subject's own node. The id (Born) is 0 if the subject is not in the tree.
+// self returns the subject's own node. The id (NodeID) is 0 if the subject is not in the tree.
 func (s *subject) self() permission.Node {
 	if s.node.Path == "" && s.principal != "" {
 		s.node = permission.Node(tree.RefTo(s.r, s.principal))
@@ -163,7 +163,7 @@ func (s *subject) groups() []permission.Node {
 	s.groupNodes = append(make([]permission.Node, 0, 1+len(roles)), permission.Everyone)
 	for _, role := range roles {
 		if n := tree.Find(s.r, path.Path(role)); n != nil {
-			s.groupNodes = append(s.groupNodes, permission.Node{Path: n.Path, Born: n.Born})
+			s.groupNodes = append(s.groupNodes, permission.Node{Path: n.Path, NodeID: n.NodeID})
 		}
 	}
 	return s.groupNodes
@@ -172,7 +172,7 @@ func (s *subject) groups() []permission.Node {
 // grantSubjects returns the nodes through which s can receive grants: its groups, followed by its own node if
 // it has one.
 func (s *subject) grantSubjects() []permission.Node {
-	if s.self().Born == 0 {
+	if s.self().NodeID == 0 {
 		return s.groups()
 	}
 	return append(slices.Clip(s.groups()), s.self())

@@ -39,7 +39,7 @@ func mayPreview(r kv.Reader, req *pb.PreviewPermissionsRequest) ([]command.Need,
 // quickPreviewWork limits the metered work of a request that sets Quick.
 const quickPreviewWork = 2 * worklimit.Command
 
-func answerPreview(v *command.Reading, req *pb.PreviewPermissionsRequest) (res *pb.PreviewPermissionsResponse, err error) {
+func answerPreview(v *command.ReadView, req *pb.PreviewPermissionsRequest) (res *pb.PreviewPermissionsResponse, err error) {
 	if !req.Quick {
 		return preview(v, req)
 	}
@@ -51,7 +51,7 @@ func answerPreview(v *command.Reading, req *pb.PreviewPermissionsRequest) (res *
 
 // preview applies the change in a trial transaction, which is never committed, and compares access before and
 // after it.
-func preview(v *command.Reading, req *pb.PreviewPermissionsRequest) (*pb.PreviewPermissionsResponse, error) {
+func preview(v *command.ReadView, req *pb.PreviewPermissionsRequest) (*pb.PreviewPermissionsResponse, error) {
 	limit, err := pageLimit(req.Limit)
 	if err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func preview(v *command.Reading, req *pb.PreviewPermissionsRequest) (*pb.Preview
 
 // tryChange applies changes in the trial transaction, and adds their warnings to the response. It returns
 // their scope: the principals and paths whose access they might affect.
-func tryChange(v *command.Reading, tx *command.Tx, req *pb.ChangeRequest, res *pb.PreviewPermissionsResponse) (scope changeScope, err error) {
+func tryChange(v *command.ReadView, tx *command.Tx, req *pb.ChangeRequest, res *pb.PreviewPermissionsResponse) (scope changeScope, err error) {
 	if _, res.Warnings, err = changeWithWarnings(tx, req); err != nil {
 		return scope, err
 	}
@@ -105,7 +105,7 @@ func tryChange(v *command.Reading, tx *command.Tx, req *pb.ChangeRequest, res *p
 
 // isBlockedGrant reports whether a subject of a grant, which tx has applied, fails a clause that is not a default.
 // It reveals no more than the grant's warnings. The grant may be nil.
-func isBlockedGrant(v *command.Reading, tx *command.Tx, grant *pb.GrantPermissionRequest) bool {
+func isBlockedGrant(v *command.ReadView, tx *command.Tx, grant *pb.GrantPermissionRequest) bool {
 	if grant == nil {
 		return false
 	}
@@ -202,7 +202,7 @@ func (c *comparison) summarize(principal comparedPath, limit int, res *pb.Previe
 }
 
 // consequences collects the side effects that other domains report for the paths on which access is lost.
-func (c *comparison) consequences(v *command.Reading) (sentences []string) {
+func (c *comparison) consequences(v *command.ReadView) (sentences []string) {
 	var paths []path.Path
 	for _, g := range c.groups {
 		for _, part := range g.parts {

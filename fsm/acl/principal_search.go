@@ -70,7 +70,7 @@ func (s *principalSearch) matches(n *tree.Node) bool {
 	if !identity.IsPrincipal(n) {
 		return false
 	}
-	if s.excludeDenied && permission.Denials.Names(s.r, n.Born) {
+	if s.excludeDenied && permission.Denials.Names(s.r, n.NodeID) {
 		return false
 	}
 	if s.fullCheck != nil {
@@ -195,7 +195,7 @@ func (s *principalSearch) searchHolders(maxLimit int) (found, conclusive bool) {
 // holders yields all principals that hold a role of the set. It may also yield directories, duplicates, and
 // principals whose role is not in force.
 func (s *principalSearch) holders(set []path.Path) iter.Seq[*tree.Node] {
-	if v, ok := s.r.(*command.Reading); ok {
+	if v, ok := s.r.(*command.ReadView); ok {
 		return cachedHolders(v, set)
 	}
 	return func(yield func(*tree.Node) bool) {

@@ -10,7 +10,7 @@ import (
 
 // cachedHolders yields the nodes to which a role of the set is applied, and their descendants, which inherit the
 // role. It reads from a cache, and may yield a node more than once.
-func cachedHolders(v *command.Reading, set []path.Path) iter.Seq[*tree.Node] {
+func cachedHolders(v *command.ReadView, set []path.Path) iter.Seq[*tree.Node] {
 	return func(yield func(*tree.Node) bool) {
 		for _, role := range set {
 			for n := range AppliedTo(v, role) {
@@ -23,7 +23,7 @@ func cachedHolders(v *command.Reading, set []path.Path) iter.Seq[*tree.Node] {
 }
 
 // yieldWithDescendants yields a node and all nodes below it, and reports whether to continue.
-func yieldWithDescendants(v *command.Reading, top *tree.Node, yield func(*tree.Node) bool) bool {
+func yieldWithDescendants(v *command.ReadView, top *tree.Node, yield func(*tree.Node) bool) bool {
 	if top.Kind == tree.Leaf {
 		return yield(top)
 	}

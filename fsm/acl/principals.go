@@ -35,7 +35,7 @@ func holdsPrincipals(p path.Path) bool {
 	return p == path.Root || tree.Users.Covers(p) || tree.Workloads.Covers(p)
 }
 
-func listPrincipals(v *command.Reading, req *pb.PrincipalsRequest) (*pb.PrincipalsResponse, error) {
+func listPrincipals(v *command.ReadView, req *pb.PrincipalsRequest) (*pb.PrincipalsResponse, error) {
 	under, err := path.Parse(cmp.Or(req.Under, string(path.Root)))
 	if err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func mayShowPrincipal(_ kv.Reader, req *pb.ShowPrincipalRequest) ([]command.Need
 	return []command.Need{{Operation: command.View, Path: p, OrSelf: true}}, err
 }
 
-func showPrincipal(v *command.Reading, req *pb.ShowPrincipalRequest) (*pb.Principal, error) {
+func showPrincipal(v *command.ReadView, req *pb.ShowPrincipalRequest) (*pb.Principal, error) {
 	p, _ := identity.ParsePrincipal(req.Principal)
 	n := tree.Find(v, p)
 	switch {
@@ -89,7 +89,7 @@ func showPrincipal(v *command.Reading, req *pb.ShowPrincipalRequest) (*pb.Princi
 
 // describePrincipal returns a principal's details. Its kinds of credentials and its expiry are only shown to
 // the principal itself and to its administrators.
-func describePrincipal(v *command.Reading, p path.Path, callerIsAdmin bool) *pb.Principal {
+func describePrincipal(v *command.ReadView, p path.Path, callerIsAdmin bool) *pb.Principal {
 	shown := &pb.Principal{
 		Path: string(p), Disabled: identity.Disabled(v, p),
 		UnixName: identity.UnixName(v, p), UnixNameOrigin: identity.UnixNameOrigin(v, p),
@@ -102,7 +102,7 @@ func describePrincipal(v *command.Reading, p path.Path, callerIsAdmin bool) *pb.
 }
 
 // credentialsOf returns the kinds of credentials that a principal has.
-func credentialsOf(v *command.Reading, p path.Path) (kinds []string) {
+func credentialsOf(v *command.ReadView, p path.Path) (kinds []string) {
 	if password, ok := identity.PasswordOf(v, p); ok {
 		if password.HasHash() {
 			kinds = append(kinds, "password")

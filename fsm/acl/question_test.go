@@ -157,7 +157,7 @@ func TestAnAdministratorLearnsNoRoles(t *testing.T) {
 
 func (s *workshop) toldToHead(about string) map[fact][]byte {
 	told, head := make(map[fact][]byte), somebody{path: unitHead}
-	s.m.View(func(v *command.Reading) {
+	s.m.View(func(v *command.ReadView) {
 		for _, p := range unitPaths {
 			for _, o := range unitOperations {
 				told[fact{about, o, p}] = slices.Concat(

@@ -295,8 +295,8 @@ func (p *pair) compare(s *workshop) {
 	for i, change := range changes {
 		same(change, toldA[i], toldB[i])
 	}
-	a.View(func(va *command.Reading) {
-		b.View(func(vb *command.Reading) {
+	a.View(func(va *command.ReadView) {
+		b.View(func(vb *command.ReadView) {
 			for _, q := range questions {
 				same(q, q.ask(va, p.who), q.ask(vb, p.who))
 			}
@@ -362,13 +362,13 @@ func encoded(res proto.Message, err error) []byte {
 // question is something to ask.
 type question struct {
 	name string
-	ask  func(v *command.Reading, who somebody) []byte
+	ask  func(v *command.ReadView, who somebody) []byte
 }
 
 func (q question) String() string { return q.name }
 
 func asking[Req, Res proto.Message](q command.Query[Req, Res], req Req) question {
-	return question{fmt.Sprintf("%s{%v}", q.Name, req), func(v *command.Reading, who somebody) []byte {
+	return question{fmt.Sprintf("%s{%v}", q.Name, req), func(v *command.ReadView, who somebody) []byte {
 		res, err := ask(v, who, q, req)
 		return encoded(res, err)
 	}}

@@ -10,7 +10,7 @@ import (
 )
 
 // This file compares the grants and denials of a backup (r.Backup, "saved") with those of the running cluster
-// (r.Cluster, "current"). Nodes are matched by their ids (Born), so renames do not matter. An id only means the
+// (r.Cluster, "current"). Nodes are matched by their ids (NodeID), so renames do not matter. An id only means the
 // same node in both states if they share the log up to the node's creation, which r.Knew reports.
 
 var (
@@ -43,7 +43,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 	}
 	inBackup := func(n permission.Node) *tree.Node {
 		for _, p := range tree.Ref(n).Paths(r.Cluster) { // it may have been renamed since
-			if found := nodeOf(r.Backup, permission.Node{Path: p, Born: n.Born}); found != nil && r.Knew(found.Created) {
+			if found := nodeOf(r.Backup, permission.Node{Path: p, NodeID: n.NodeID}); found != nil && r.Knew(found.Created) {
 				return found
 			}
 		}
@@ -75,7 +75,7 @@ func counterpart(t *permission.Table, other kv.Reader, rule *permission.Rule, fi
 
 // nodeOf is tree.Ref.Find, but also finds the root.
 func nodeOf(r kv.Reader, n permission.Node) *tree.Node {
-	if n.Born == 0 {
+	if n.NodeID == 0 {
 		return tree.Find(r, n.Path)
 	}
 	return tree.Ref(n).Find(r)

@@ -25,7 +25,7 @@ type cache struct {
 // lastUsed is the only cache that the process keeps.
 var lastUsed atomic.Pointer[cache]
 
-func cacheOf(v *command.Reading) *cache {
+func cacheOf(v *command.ReadView) *cache {
 	stamp := identity.RolesStamp(v)
 	c := lastUsed.Load()
 	if c == nil || c.stamp != stamp {
@@ -36,7 +36,7 @@ func cacheOf(v *command.Reading) *cache {
 }
 
 // AppliedTo returns the nodes of identity.AppliedTo that are at or below /user or /workload.
-func AppliedTo(v *command.Reading, role path.Path) iter.Seq[*tree.Node] {
+func AppliedTo(v *command.ReadView, role path.Path) iter.Seq[*tree.Node] {
 	return func(yield func(*tree.Node) bool) {
 		c := cacheOf(v)
 		cached, ok := c.byRole.Load(role)
@@ -55,7 +55,7 @@ func AppliedTo(v *command.Reading, role path.Path) iter.Seq[*tree.Node] {
 }
 
 // scan yields a role's nodes from the state, and caches them if the caller reads them all.
-func (c *cache) scan(v *command.Reading, role path.Path, yield func(*tree.Node) bool) {
+func (c *cache) scan(v *command.ReadView, role path.Path, yield func(*tree.Node) bool) {
 	var nodes []*tree.Node
 	allExist := true
 	for p := range identity.AppliedTo(v, role) {

@@ -14,7 +14,7 @@ import (
 
 // SelectByAnnotations parses a selector of text annotations. It selects among the nodes that the caller may View
 // and for which isListed is true.
-func SelectByAnnotations(v *command.Reading, text string, isListed func(*tree.Node) bool) (tree.Selection, error) {
+func SelectByAnnotations(v *command.ReadView, text string, isListed func(*tree.Node) bool) (tree.Selection, error) {
 	parsed, err := selector.Parse(text)
 	if err != nil {
 		return tree.Selection{}, err

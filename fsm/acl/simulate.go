@@ -33,7 +33,7 @@ func maySimulate(r kv.Reader, req *pb.SimulateRequest) ([]command.Need, error) {
 	return mayChange(r, req.Change)
 }
 
-func answerSimulate(v *command.Reading, req *pb.SimulateRequest) (*pb.SimulateResponse, error) {
+func answerSimulate(v *command.ReadView, req *pb.SimulateRequest) (*pb.SimulateResponse, error) {
 	page, err := parsePage(req)
 	if err != nil {
 		return nil, err

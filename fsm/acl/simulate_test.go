@@ -398,7 +398,7 @@ func BenchmarkSimulate(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				m.View(func(v *command.Reading) {
+				m.View(func(v *command.ReadView) {
 					if _, err := ask(v, somebody{operator: true}, acl.Simulate, &pb.SimulateRequest{Change: change}); err != nil {
 						b.Fatal(err)
 					}

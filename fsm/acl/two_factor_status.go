@@ -26,7 +26,7 @@ func mayAskTwoFactorStatus(r kv.Reader, req *pb.TwoFactorStatusRequest) ([]comma
 	return identity.TwoFactorNeeds(r, role), err
 }
 
-func twoFactorStatus(v *command.Reading, req *pb.TwoFactorStatusRequest) (*pb.TwoFactorStatusResponse, error) {
+func twoFactorStatus(v *command.ReadView, req *pb.TwoFactorStatusRequest) (*pb.TwoFactorStatusResponse, error) {
 	res := &pb.TwoFactorStatusResponse{}
 	names := NamesFor(v, &v.Caller, v.Time)
 	roles := identity.TwoFactorRoles(v)
@@ -60,7 +60,7 @@ func twoFactorStatus(v *command.Reading, req *pb.TwoFactorStatusRequest) (*pb.Tw
 }
 
 // holdersOfRoles returns the principals that hold any of the roles, in order.
-func holdersOfRoles(v *command.Reading, roles []path.Path) (holders []path.Path) {
+func holdersOfRoles(v *command.ReadView, roles []path.Path) (holders []path.Path) {
 	if len(roles) == 0 {
 		return nil
 	}

@@ -56,7 +56,7 @@ func HeldUntil(r kv.Reader, caller *command.Caller, roles []path.Path, now, limi
 // MemberUntil returns the first time at which the caller loses one of the roles or permissions because a
 // project membership expires, or limit if that is earlier. AllowedUntil and HeldUntil miss these expiries,
 // because they are stored with the project rather than with the applied roles.
-func MemberUntil(v *command.Reading, caller *command.Caller, roles []path.Path, needs []command.Need, limit int64) int64 {
+func MemberUntil(v *command.ReadView, caller *command.Caller, roles []path.Path, needs []command.Need, limit int64) int64 {
 	ends := membershipEnds(v, v.Hooks, caller.Principal)
 	if len(ends) == 0 {
 		return limit

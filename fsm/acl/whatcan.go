@@ -20,7 +20,7 @@ func mayAskWhatCan(_ kv.Reader, req *pb.WhatCanRequest) ([]command.Need, error) 
 	return mayAskAbout(req.Principal)
 }
 
-func answerWhatCan(v *command.Reading, req *pb.WhatCanRequest) (*pb.WhatCanResponse, error) {
+func answerWhatCan(v *command.ReadView, req *pb.WhatCanRequest) (*pb.WhatCanResponse, error) {
 	q, err := newQuestion(v, req.Principal)
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func answerWhatCan(v *command.Reading, req *pb.WhatCanRequest) (*pb.WhatCanRespo
 }
 
 // search returns one page of allowed paths, and one extra path if there is another page.
-func (q *question) search(v *command.Reading, o command.Operation, page *pathPage, roles func() []path.Path) []path.Path {
+func (q *question) search(v *command.ReadView, o command.Operation, page *pathPage, roles func() []path.Path) []path.Path {
 	found := q.searchClauses(v, o, page, roles)
 	if permission.Grants.Empty(v) || q.about.isAuditor() || tree.Find(v, page.under) == nil {
 		return found
@@ -63,7 +63,7 @@ func (q *question) search(v *command.Reading, o command.Operation, page *pathPag
 // searchWithinLimits is like search, for an access key that is limited to certain subtrees. search assumes
 // that paths with the same clauses give the same result, which is not true for such a key. This function
 // therefore searches each of the key's subtrees without the limits, and then filters the results.
-func (q *question) searchWithinLimits(v *command.Reading, o command.Operation, page *pathPage, roles func() []path.Path) (found []path.Path) {
+func (q *question) searchWithinLimits(v *command.ReadView, o command.Operation, page *pathPage, roles func() []path.Path) (found []path.Path) {
 	unlimited := question{about: q.about}
 	unlimited.about.limits = nil
 	if q.asker != nil {
@@ -92,7 +92,7 @@ func (q *question) searchWithinLimits(v *command.Reading, o command.Operation, p
 }
 
 // searchClauses is like search, but finds only the paths that are allowed without a grant.
-func (q *question) searchClauses(v *command.Reading, o command.Operation, page *pathPage, roles func() []path.Path) (found []path.Path) {
+func (q *question) searchClauses(v *command.ReadView, o command.Operation, page *pathPage, roles func() []path.Path) (found []path.Path) {
 	// tree.Search assumes that paths with the same clauses have the same result, so it must ignore grants
 	// and denials. If a denial or the caller's grants could change a result, each path is checked again in
 	// full.
@@ -129,7 +129,7 @@ func (q *question) searchClauses(v *command.Reading, o command.Operation, page *
 
 // isNamedBy reports whether a table has any rule that applies to the subject.
 func (s *subject) isNamedBy(t *permission.Table) bool {
-	return slices.ContainsFunc(s.grantSubjects(), func(to permission.Node) bool { return t.Names(s.r, to.Born) })
+	return slices.ContainsFunc(s.grantSubjects(), func(to permission.Node) bool { return t.Names(s.r, to.NodeID) })
 }
 
 // refusedBelow reports whether q.check is certain to refuse the operation everywhere below a path.
@@ -179,7 +179,7 @@ func (s *subject) mayBeGrantedBelow(o command.Operation, p path.Path) bool {
 	start, end := permission.RangeBelow(p)
 	for _, to := range s.grantSubjects() {
 		// Grants are sorted by path, so only the first needs to be examined.
-		for grant := range permission.Grants.NamingFrom(s.r, to.Born, permission.Key(start)) {
+		for grant := range permission.Grants.NamingFrom(s.r, to.NodeID, permission.Key(start)) {
 			if grant.At.Path < end {
 				return true
 			}

@@ -38,7 +38,7 @@ func (g *grantedSearch) run() {
 				g.walk(top)
 			}
 		}
-		for grant := range permission.Grants.NamingFrom(r, to.Born, permission.Key(start)) {
+		for grant := range permission.Grants.NamingFrom(r, to.NodeID, permission.Key(start)) {
 			if grant.At.Path >= end || g.isPastPage(grant.At.Path) {
 				break
 			}

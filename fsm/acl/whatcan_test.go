@@ -23,7 +23,7 @@ func TestWhatCanIsWhatCheckSays(t *testing.T) {
 			s := newWorkshop(t, seed+i)
 			s.furnish()
 			s.mutate()
-			s.m.View(func(v *command.Reading) {
+			s.m.View(func(v *command.ReadView) {
 				at := moment{v: v, w: s.w, paths: s.ever}
 				for range 100 {
 					found += at.compareWhatCan(s, pick(s, operations))

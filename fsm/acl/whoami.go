@@ -13,7 +13,7 @@ import (
 // it redacts the names that the caller may not View.
 var Whoami = command.DefineQuery(&Commands, "identity.whoami", command.Public[*pb.WhoamiRequest], answerWhoami)
 
-func answerWhoami(v *command.Reading, _ *pb.WhoamiRequest) (*pb.WhoamiResponse, error) {
+func answerWhoami(v *command.ReadView, _ *pb.WhoamiRequest) (*pb.WhoamiResponse, error) {
 	caller := &v.Caller
 	who := callerOf(v)
 	held := identity.CallerRoles(v, caller, v.Time)
@@ -34,7 +34,7 @@ func answerWhoami(v *command.Reading, _ *pb.WhoamiRequest) (*pb.WhoamiResponse, 
 }
 
 // heldOf returns those of the given roles that the caller holds, sorted and without duplicates.
-func heldOf(v *command.Reading, among []path.Path) (held []path.Path) {
+func heldOf(v *command.ReadView, among []path.Path) (held []path.Path) {
 	for _, role := range identity.CallerRoles(v, &v.Caller, v.Time) {
 		if slices.Contains(among, role) {
 			held = append(held, role)

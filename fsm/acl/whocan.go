@@ -19,7 +19,7 @@ func mayAskWhoCan(_ kv.Reader, req *pb.WhoCanRequest) ([]command.Need, error) {
 	return mayView(req.Path)
 }
 
-func answerWhoCan(v *command.Reading, req *pb.WhoCanRequest) (*pb.WhoCanResponse, error) {
+func answerWhoCan(v *command.ReadView, req *pb.WhoCanRequest) (*pb.WhoCanResponse, error) {
 	o, err := command.ParseOperation(req.Operation)
 	if err != nil {
 		return nil, err

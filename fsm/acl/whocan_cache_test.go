@@ -30,7 +30,7 @@ func TestRepeatedWhoCanAgreesWithTheReference(t *testing.T) {
 			for range 40 {
 				s.mutateOnce()
 				s.apply()
-				s.m.View(func(v *command.Reading) {
+				s.m.View(func(v *command.ReadView) {
 					for range 30 {
 						s.compareWhoCanWithReference(v, pick(s, operations), pick(s, s.w.paths()))
 					}
@@ -40,7 +40,7 @@ func TestRepeatedWhoCanAgreesWithTheReference(t *testing.T) {
 	}
 }
 
-func (s *workshop) compareWhoCanWithReference(v *command.Reading, operation, p string) {
+func (s *workshop) compareWhoCanWithReference(v *command.ReadView, operation, p string) {
 	res, err := ask(v, somebody{operator: true}, acl.WhoCan, &pb.WhoCanRequest{Operation: operation, Path: p})
 	want := slices.DeleteFunc(s.w.principals(), func(principal string) bool {
 		return !s.w.may(somebody{path: principal}, operation, p, v.Time)

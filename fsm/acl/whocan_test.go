@@ -24,7 +24,7 @@ func TestWhoCanIsWhatCheckSays(t *testing.T) {
 			s := newWorkshop(t, seed+i)
 			s.furnish()
 			s.mutate()
-			s.m.View(func(v *command.Reading) {
+			s.m.View(func(v *command.ReadView) {
 				at := moment{v: v, w: s.w, paths: s.ever}
 				for range 100 {
 					found += at.compareWhoCan(s)
@@ -150,7 +150,7 @@ func (s *workshop) crowd() {
 
 func (s *workshop) compareCrowd(p string) {
 	s.t.Helper()
-	s.m.View(func(v *command.Reading) {
+	s.m.View(func(v *command.ReadView) {
 		who := somebody{path: "/user/operator", operator: true}
 		got, err := inPages(func(n int) int { return 7 * s.rand.IntN(n) }, func(cursor string, limit uint32) ([]string, string, error) {
 			res, err := ask(v, who, acl.WhoCan, &pb.WhoCanRequest{Operation: "Read", Path: p, Cursor: cursor, Limit: limit})

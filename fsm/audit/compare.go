@@ -28,7 +28,7 @@ func changesSince(tx *command.Tx, mark int, named []path.Path) []Change {
 	if len(before.Objects)+len(after.Objects) > 0 {
 		for _, p := range named {
 			if n := tree.Find(tx, p); n != nil {
-				c.paths[n.Born] = p
+				c.paths[n.NodeID] = p
 			}
 		}
 		c.compareObjects(before.Objects, after.Objects)
@@ -42,30 +42,30 @@ func changesSince(tx *command.Tx, mark int, named []path.Path) []Change {
 func (c *comparison) compareNodes(mark int) {
 	var departed, arrived []*tree.Node
 	for before, after := range tree.NodesChangedSince(c.tx, mark) {
-		if before != nil && after != nil && before.Born == after.Born {
+		if before != nil && after != nil && before.NodeID == after.NodeID {
 			continue // such as a directory that became an account, which the ledger describes
 		}
 		if before != nil {
 			departed = append(departed, before)
-			c.formerIDs[before.Path] = before.Born
+			c.formerIDs[before.Path] = before.NodeID
 		}
 		if after != nil {
 			arrived = append(arrived, after)
-			c.paths[after.Born] = after.Path
+			c.paths[after.NodeID] = after.Path
 		}
 	}
 	renamed := make(map[uint64]bool)
 	for _, n := range departed {
-		old := tree.Ref{Path: n.Path, Born: n.Born}
-		current, exists := c.paths[n.Born]
+		old := tree.Ref{Path: n.Path, NodeID: n.NodeID}
+		current, exists := c.paths[n.NodeID]
 		if !exists {
-			c.paths[n.Born] = n.Path
+			c.paths[n.NodeID] = n.Path
 			c.changes = append(c.changes, Change{Node: old, Kind: kindOf(n), Action: actionRemove})
 			continue
 		}
-		renamed[n.Born] = true
+		renamed[n.NodeID] = true
 		c.changes = append(c.changes, Change{
-			Node:    tree.Ref{Path: current, Born: n.Born},
+			Node:    tree.Ref{Path: current, NodeID: n.NodeID},
 			Kind:    kindOf(n),
 			Action:  actionRename,
 			Fields:  []FieldChange{{Name: "path", Before: string(n.Path), After: string(current)}},
@@ -73,8 +73,8 @@ func (c *comparison) compareNodes(mark int) {
 		})
 	}
 	for _, n := range arrived {
-		if !renamed[n.Born] {
-			c.changes = append(c.changes, Change{Node: tree.Ref{Path: n.Path, Born: n.Born}, Kind: kindOf(n), Action: actionAdd})
+		if !renamed[n.NodeID] {
+			c.changes = append(c.changes, Change{Node: tree.Ref{Path: n.Path, NodeID: n.NodeID}, Kind: kindOf(n), Action: actionAdd})
 		}
 	}
 }
@@ -90,14 +90,14 @@ func kindOf(n *tree.Node) string {
 // that is unknown. isOld is true for a record from before the command.
 func (c *comparison) resolve(node facts.Node, isOld bool) tree.Ref {
 	ref := tree.Ref(node)
-	born, departed := c.formerIDs[ref.Path]
-	if ref.Born == 0 && isOld && departed {
-		ref.Born = born
+	nodeID, departed := c.formerIDs[ref.Path]
+	if ref.NodeID == 0 && isOld && departed {
+		ref.NodeID = nodeID
 	}
-	if ref.Born == 0 {
+	if ref.NodeID == 0 {
 		return tree.RefTo(c.tx, ref.Path)
 	}
-	if p, ok := c.paths[ref.Born]; ok {
+	if p, ok := c.paths[ref.NodeID]; ok {
 		ref.Path = p
 	} else if ref.Path != "" {
 		ref.Path = ref.Current(c.tx)
@@ -113,9 +113,9 @@ type objectKey struct {
 
 func (k objectKey) compare(other objectKey) int {
 	return cmp.Or(
-		cmp.Compare(k.node.Path, other.node.Path), cmp.Compare(k.node.Born, other.node.Born),
+		cmp.Compare(k.node.Path, other.node.Path), cmp.Compare(k.node.NodeID, other.node.NodeID),
 		cmp.Compare(k.kind, other.kind), cmp.Compare(k.name, other.name),
-		cmp.Compare(k.other.Path, other.other.Path), cmp.Compare(k.other.Born, other.other.Born),
+		cmp.Compare(k.other.Path, other.other.Path), cmp.Compare(k.other.NodeID, other.other.NodeID),
 	)
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Export returns all fields of the line, for an archive.
 func (l *Line) Export() *pb.ExportedAuditLine {
-	exported := &pb.ExportedAuditLine{PrincipalId: l.Born, AccountIds: l.AccountIDs, Line: &pb.AuditLine{
+	exported := &pb.ExportedAuditLine{PrincipalId: l.NodeID, AccountIds: l.AccountIDs, Line: &pb.AuditLine{
 		Index: l.ID.Index, Counter: l.ID.Counter, UnixNanos: l.Time, Principal: string(l.Principal),
 		Actors: convertStrings[string](l.Actors), RequestId: l.Request, Command: l.Command, What: l.What, Details: l.Details,
 		Refusal: l.Kind, Message: l.Message, Accounts: convertStrings[string](l.Accounts), Entries: l.Entries,
@@ -31,9 +31,9 @@ func (l *Line) Export() *pb.ExportedAuditLine {
 	}
 	for i := range l.Changes {
 		c := &l.Changes[i]
-		ids := &pb.ExportedAuditChange{PathId: c.Node.Born, Audience: uint32(c.Audience)}
+		ids := &pb.ExportedAuditChange{PathId: c.Node.NodeID, Audience: uint32(c.Audience)}
 		for _, ref := range c.Related {
-			ids.RelatedIds = append(ids.RelatedIds, ref.Born)
+			ids.RelatedIds = append(ids.RelatedIds, ref.NodeID)
 		}
 		exported.Line.Changes = append(exported.Line.Changes, c.Message(func(s string) string { return s }))
 		exported.Changes = append(exported.Changes, ids)
@@ -52,14 +52,14 @@ func importChanges(x *pb.ExportedAuditLine) (changes []Change, ok bool) {
 			return nil, false
 		}
 		c := Change{
-			Node: tree.Ref{Path: path.Path(m.Path), Born: ids.PathId}, Kind: m.Kind, Name: m.Name, Action: m.Action,
+			Node: tree.Ref{Path: path.Path(m.Path), NodeID: ids.PathId}, Kind: m.Kind, Name: m.Name, Action: m.Action,
 			Audience: facts.Audience(ids.Audience),
 		}
 		for _, field := range m.Fields {
 			c.Fields = append(c.Fields, FieldChange{field.Name, field.Before, field.After})
 		}
 		for n, p := range m.Related {
-			c.Related = append(c.Related, tree.Ref{Path: path.Path(p), Born: ids.RelatedIds[n]})
+			c.Related = append(c.Related, tree.Ref{Path: path.Path(p), NodeID: ids.RelatedIds[n]})
 		}
 		changes = append(changes, c)
 	}
@@ -91,7 +91,7 @@ func importLine(x *pb.ExportedAuditLine) (Line, bool) {
 	changes, ok := importChanges(x)
 	l := Line{
 		ID: command.ID{Index: exported.Index, Counter: exported.Counter}, Time: exported.UnixNanos,
-		Principal: path.Path(exported.Principal), Born: x.PrincipalId, Actors: convertStrings[path.Path](exported.Actors),
+		Principal: path.Path(exported.Principal), NodeID: x.PrincipalId, Actors: convertStrings[path.Path](exported.Actors),
 		Request: exported.RequestId, Command: exported.Command, What: exported.What, Details: exported.Details,
 		Kind: exported.Refusal, Message: exported.Message, Accounts: convertStrings[path.Path](exported.Accounts),
 		Entries: exported.Entries, Digest: string(digest), AccountIDs: x.AccountIds, Changes: changes, Part: exported.Part,

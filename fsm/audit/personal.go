@@ -42,12 +42,12 @@ func eraseRefusalCount(tx *command.Tx, p *personal.Person, r *refusalCount) (kee
 // refersTo reports whether a reference in the line is to the person. Without an id, it checks who had the path
 // when the line was written.
 func (l *Line) refersTo(p *personal.Person, ref tree.Ref) bool {
-	return ref.Born == p.ID || (ref.Born == 0 && p.HeldAtIndex(ref.Path, l.ID.Index))
+	return ref.NodeID == p.ID || (ref.NodeID == 0 && p.HeldAtIndex(ref.Path, l.ID.Index))
 }
 
 func (l *Line) isBy(p *personal.Person) bool {
 	isPerson := func(ref tree.Ref) bool { return l.refersTo(p, ref) }
-	return isPerson(tree.Ref{Path: l.Principal, Born: l.Born}) || slices.ContainsFunc(l.ActorRefs(), isPerson)
+	return isPerson(tree.Ref{Path: l.Principal, NodeID: l.NodeID}) || slices.ContainsFunc(l.ActorRefs(), isPerson)
 }
 
 func (l *Line) isAbout(p *personal.Person) bool {
@@ -83,7 +83,7 @@ func addFormerNames(r kv.Reader, p *personal.Person) {
 
 // addInvitedAddress adds the address of an invitation that the person accepted.
 func addInvitedAddress(l *Line, p *personal.Person) {
-	if l.Command != "project.record_acceptance" || l.Born != p.ID {
+	if l.Command != "project.record_acceptance" || l.NodeID != p.ID {
 		return
 	}
 	for _, c := range l.Changes {
@@ -97,7 +97,7 @@ func addInvitedAddress(l *Line, p *personal.Person) {
 
 // addNamesOf adds the old and new values of a change to the person's display name, email address or Unix name.
 func addNamesOf(c *Change, p *personal.Person) {
-	if c.Node.Born != p.ID {
+	if c.Node.NodeID != p.ID {
 		return
 	}
 	for _, field := range c.Fields {
@@ -122,7 +122,7 @@ func addNamesOf(c *Change, p *personal.Person) {
 // a class list.
 func exportLine(_ kv.Reader, p *personal.Person, l *Line, out *personal.Record) {
 	out.Time("time", l.Time).Path("by", l.Principal).Text("command", l.Command).Text("refusal", l.Kind)
-	isOnlySubject := len(l.Accounts) == 1 && l.refersTo(p, tree.Ref{Path: l.Accounts[0], Born: idAt(l.AccountIDs, 0)})
+	isOnlySubject := len(l.Accounts) == 1 && l.refersTo(p, tree.Ref{Path: l.Accounts[0], NodeID: idAt(l.AccountIDs, 0)})
 	if l.isBy(p) || isOnlySubject {
 		out.Text("what", l.What).Text("details", l.Details)
 	}

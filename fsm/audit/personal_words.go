@@ -51,7 +51,7 @@ func newWordFinder(r kv.Reader, p *personal.Person, l *Line) *wordFinder {
 // describesOtherUser reports whether the line changes another user's annotation, such as a name or a note.
 func (l *Line) describesOtherUser(p *personal.Person) bool {
 	return slices.ContainsFunc(l.Changes, func(c Change) bool {
-		return c.Kind == "annotation" && c.Node.Born != p.ID && tree.Users.Covers(c.Node.Path)
+		return c.Kind == "annotation" && c.Node.NodeID != p.ID && tree.Users.Covers(c.Node.Path)
 	})
 }
 
@@ -68,7 +68,7 @@ func (l *Line) isOnlyAbout(p *personal.Person) bool {
 
 func settingsOf(p *personal.Person, l *Line) (texts []string) {
 	for _, c := range l.Changes {
-		if c.Node.Born != p.ID {
+		if c.Node.NodeID != p.ID {
 			continue
 		}
 		texts = append(texts, c.Name)
@@ -92,7 +92,7 @@ func outdatedPaths(p *personal.Person, l *Line) (paths []path.Path) {
 		}
 	}
 	for ref := range l.Concerns() {
-		paths = slices.DeleteFunc(paths, func(at path.Path) bool { return at == ref.Path && ref.Born != p.ID })
+		paths = slices.DeleteFunc(paths, func(at path.Path) bool { return at == ref.Path && ref.NodeID != p.ID })
 	}
 	return paths
 }
@@ -117,7 +117,7 @@ func (f *wordFinder) find(textPtr *string, owner uint64, change *Change) marks {
 	case owner != 0 && tree.Users.Covers(path.Path(text)): // another user's path
 		return found
 	}
-	isOfPerson := change != nil && change.Node.Born == p.ID
+	isOfPerson := change != nil && change.Node.NodeID == p.ID
 	isOfOtherUser := change != nil && !isOfPerson && tree.Users.Covers(change.Node.Path)
 	if isOfPerson {
 		markIdentifiers(found, textPtr, change)

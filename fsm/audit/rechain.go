@@ -45,12 +45,12 @@ func (l *Line) format4Text() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "\npart %d account_ids %d", l.Part, l.AccountIDs)
 	for _, c := range l.Changes {
-		fmt.Fprintf(&text, "\n%s %s %s of %s id %d audience %d", c.Action, quote(c.Kind), quote(c.Name), quote(string(c.Node.Path)), c.Node.Born, c.Audience)
+		fmt.Fprintf(&text, "\n%s %s %s of %s id %d audience %d", c.Action, quote(c.Kind), quote(c.Name), quote(string(c.Node.Path)), c.Node.NodeID, c.Audience)
 		for _, field := range c.Fields {
 			fmt.Fprintf(&text, "\n %s %s -> %s", quote(field.Name), quote(field.Before), quote(field.After))
 		}
 		for _, ref := range c.Related {
-			fmt.Fprintf(&text, "\n related %s id %d", quote(string(ref.Path)), ref.Born)
+			fmt.Fprintf(&text, "\n related %s id %d", quote(string(ref.Path)), ref.NodeID)
 		}
 	}
 	return text.String()

@@ -32,11 +32,11 @@ func (l *Line) addFormat5Fields(tx *command.Tx, number uint64) {
 	l.Credential = credentialOf(&tx.Caller)
 	l.Seed = salt.New(tx, l.ID)
 	for _, a := range tx.Caller.Actors {
-		l.ActorIDs = append(l.ActorIDs, a.Born)
+		l.ActorIDs = append(l.ActorIDs, a.NodeID)
 	}
 	// A node that the command has removed or renamed is no longer at its path.
-	if l.Born == 0 {
-		l.Born = formerID(tx, l.Principal)
+	if l.NodeID == 0 {
+		l.NodeID = formerID(tx, l.Principal)
 	}
 	for i, id := range l.AccountIDs {
 		if id == 0 {
@@ -51,7 +51,7 @@ func formerID(tx *command.Tx, p path.Path) uint64 {
 		return 0
 	}
 	if period := tenure.At(tx, string(p), tx.Time-1); period.UntilIndex == tx.Index {
-		return period.Holder.Born
+		return period.Holder.NodeID
 	}
 	return 0
 }
@@ -60,7 +60,7 @@ func formerID(tx *command.Tx, p path.Path) uint64 {
 // is a node's path, owner is that node's id, and otherwise 0. change is the change that contains the text, or
 // nil.
 func (l *Line) eachText(visit func(text *string, owner uint64, change *Change)) {
-	visit((*string)(&l.Principal), l.Born, nil)
+	visit((*string)(&l.Principal), l.NodeID, nil)
 	for i := range l.Actors {
 		visit((*string)(&l.Actors[i]), idAt(l.ActorIDs, i), nil)
 	}
@@ -72,7 +72,7 @@ func (l *Line) eachText(visit func(text *string, owner uint64, change *Change)) 
 	}
 	for i := range l.Changes {
 		c := &l.Changes[i]
-		visit((*string)(&c.Node.Path), c.Node.Born, c)
+		visit((*string)(&c.Node.Path), c.Node.NodeID, c)
 		visit(&c.Name, 0, c)
 		for n := range c.Fields {
 			visit(&c.Fields[n].Name, 0, c)
@@ -80,7 +80,7 @@ func (l *Line) eachText(visit func(text *string, owner uint64, change *Change)) 
 			visit(&c.Fields[n].After, 0, c)
 		}
 		for n := range c.Related {
-			visit((*string)(&c.Related[n].Path), c.Related[n].Born, c)
+			visit((*string)(&c.Related[n].Path), c.Related[n].NodeID, c)
 		}
 	}
 }
@@ -92,10 +92,10 @@ func idAt(ids []uint64, i int) uint64 {
 	return 0
 }
 
-// ActorRefs returns the actors. Born is 0 if it was not recorded.
+// ActorRefs returns the actors. NodeID is 0 if it was not recorded.
 func (l *Line) ActorRefs() (refs []tree.Ref) {
 	for i, p := range l.Actors {
-		refs = append(refs, tree.Ref{Path: p, Born: idAt(l.ActorIDs, i)})
+		refs = append(refs, tree.Ref{Path: p, NodeID: idAt(l.ActorIDs, i)})
 	}
 	return refs
 }
@@ -130,7 +130,7 @@ func (l *Line) saltedHash(before string) string {
 
 // appendFixedFields appends the fields that no erasure changes, including the lengths of the lists of texts.
 func (l *Line) appendFixedFields(b []byte) []byte {
-	b = appendNumbers(b, l.Number, l.ID.Index, uint64(l.ID.Counter), uint64(l.Time), uint64(l.Part), l.Born, uint64(l.Entries))
+	b = appendNumbers(b, l.Number, l.ID.Index, uint64(l.ID.Counter), uint64(l.Time), uint64(l.Part), l.NodeID, uint64(l.Entries))
 	for _, text := range [...]string{l.Digest, l.Command, l.Kind, l.Credential} {
 		b = kv.AppendString(b, text)
 	}
@@ -140,9 +140,9 @@ func (l *Line) appendFixedFields(b []byte) []byte {
 	for i := range l.Changes {
 		c := &l.Changes[i]
 		b = kv.AppendString(kv.AppendString(b, c.Kind), c.Action)
-		b = appendNumbers(b, c.Node.Born, uint64(c.Audience), uint64(len(c.Fields)), uint64(len(c.Related)))
+		b = appendNumbers(b, c.Node.NodeID, uint64(c.Audience), uint64(len(c.Fields)), uint64(len(c.Related)))
 		for _, ref := range c.Related {
-			b = kv.AppendUint(b, ref.Born)
+			b = kv.AppendUint(b, ref.NodeID)
 		}
 	}
 	b = appendNumbers(b, l.Erasure.Person, uint64(len(l.Erasure.From)))

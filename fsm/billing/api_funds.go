@@ -16,7 +16,7 @@ import (
 // the order of their ends, and then the accounts of a payer within its budget.
 //
 // Its fields are:
-//   - Of, the project that has the allocations and the payer. It may be above the one that asks.
+//   - Project, the project that has the allocations and the payer. It may be above the one that asks.
 //   - Asset and Scale, which apply to all amounts.
 //   - Payee, the plan's revenue account. It is empty if the plan has none in the asset.
 //   - Class, which selects the prices: see [Plan.ForClass].

@@ -27,7 +27,7 @@ func Backlog(r kv.Reader) (failed, due int64) {
 type SizeFunc func(project, resource path.Path, in unit.Unit) *pb.ReportedSize
 
 // ReportedSizes returns a SizeFunc for one query. Its calls share a cache and a limit of work.
-func ReportedSizes(v *command.Reading) SizeFunc { return meter.NewSizes(v).Of }
+func ReportedSizes(v *command.ReadView) SizeFunc { return meter.NewSizes(v).Of }
 
 // Charge counts one-time fees for another domain, and pays their bills from the projects' funds. If it returns an
 // error, the command must be refused. The plans may only have metrics that are sums, because a gauge would keep

@@ -14,7 +14,7 @@ import (
 
 // PlanID names a version of a plan.
 type PlanID struct {
-	// Resource is the unique id (Born) of the resource's node in the tree.
+	// Resource is the unique id (NodeID) of the resource's node in the tree.
 	Resource uint64
 	Name     string
 	Version  uint32

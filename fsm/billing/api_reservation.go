@@ -26,7 +26,7 @@ type Purchase struct {
 	// account.
 	Name    string
 	Purpose ledger.Purpose
-	// Resource is the unique id (Born) of Purpose.Resource.
+	// Resource is the unique id (NodeID) of Purpose.Resource.
 	Resource uint64
 	// UsedAt is a time in the month that the next payment is for, if that is not the current one. It is not stored.
 	UsedAt int64

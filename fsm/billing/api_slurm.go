@@ -7,7 +7,7 @@ import (
 )
 
 // A connector is the process that links a Slurm cluster to a resource, and reports Slurm's queue of jobs. A birth
-// number (Born) is the unique id of a node in the tree.
+// number (NodeID) is the unique id of a node in the tree.
 
 // SlurmJobs returns the query that lists Slurm jobs. queueOf returns the queue of the resource with a
 // birth number, or nil.

@@ -39,7 +39,7 @@ func TestTheExampleOfPackageItem(t *testing.T) {
 func (e *estate) wantItems(want string) {
 	e.t.Helper()
 	var shown []string
-	e.View(func(v *command.Reading) {
+	e.View(func(v *command.ReadView) {
 		for row := range bill.Table.All(v) {
 			b := item.Load(v, &row, plan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time)
 			for _, it := range b.Items {

@@ -71,7 +71,7 @@ func (e *estate) finishConversion() {
 	e.Upgrade()
 	for converting := true; converting; {
 		fsmtest.Must(e.Cluster, system.Tick, &statev1.TickRequest{})
-		e.View(func(v *command.Reading) { converting = settle.IsConverting(v) })
+		e.View(func(v *command.ReadView) { converting = settle.IsConverting(v) })
 	}
 }
 

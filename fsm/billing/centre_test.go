@@ -38,7 +38,7 @@ func (e *estate) connectAll(records []*pb.UsageRecord) {
 
 // nextStep returns the work that the next log entry will do in the background, or 0 if none is due.
 func (e *estate) nextStep() (work int64) {
-	e.View(func(v *command.Reading) {
+	e.View(func(v *command.ReadView) {
 		due, ok := billing.Due(v, v.Time)
 		if !ok || due > v.Time+1 {
 			return
@@ -242,7 +242,7 @@ func TestAResourceKeepsTheFailedRecordsOfABusyMonth(t *testing.T) {
 		r := taskRun(1, "", 0, 0, 1)
 		r.Project = "/project/unknown"
 		e.connect(r)
-		e.View(func(v *command.Reading) {
+		e.View(func(v *command.ReadView) {
 			tx := v.Trial(format)
 			for count := range meter.FailedCounts.All(v) {
 				count.N = limit - 1

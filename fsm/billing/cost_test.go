@@ -31,7 +31,7 @@ func TestCost(t *testing.T) {
 		{0, 0, 3_686_400_000, 0, 0, 1},
 		{-1, 0, 0, 0, 0, 0},
 	} {
-		e.View(func(v *command.Reading) {
+		e.View(func(v *command.ReadView) {
 			plan, err := billing.FindPlan(v, vm, "jobs", v.Time)
 			if err != nil {
 				t.Fatal(err)

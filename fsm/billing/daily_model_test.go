@@ -38,7 +38,7 @@ type modelRun struct {
 type dailyModel struct {
 	*estate
 	draw *rand.Rand
-	// holders has the Born of the person who has a login.
+	// holders has the NodeID of the person who has a login.
 	holders map[string]uint64
 	runs    []*modelRun
 	// earlier has the holders before each change of a login.
@@ -74,7 +74,7 @@ func (m *dailyModel) changeLogin(login string) {
 	case m.holders[login] == 0:
 		m.Principal(p)
 		fsmtest.Must(m.Operator, acl.SetUnixName, &pb.SetUnixNameRequest{Principal: string(p), Name: login})
-		m.View(func(v *command.Reading) { m.holders[login] = tree.Find(v, p).Born })
+		m.View(func(v *command.ReadView) { m.holders[login] = tree.Find(v, p).NodeID })
 	case m.holders[other] == 0:
 		m.Change(&pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: string(p), Name: other}}})
 		fsmtest.Must(m.Operator, acl.SetUnixName, &pb.SetUnixNameRequest{Principal: "/user/" + other, Name: other})

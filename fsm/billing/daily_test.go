@@ -60,7 +60,7 @@ var plantDailyError = command.Define(&billing.Commands, "usage.plant_daily_error
 		return &pb.StopUsageResponse{}, nil
 	})
 
-// personDay has the Born of a person as Who, or the name of another consumer.
+// personDay has the NodeID of a person as Who, or the name of another consumer.
 type personDay struct {
 	Project, Who, Day   string
 	Late, History, Paid bool
@@ -71,9 +71,9 @@ type recordsAndQuantity struct{ Records, Quantity int }
 // dailySums returns the stored sums of plans with one metric.
 func (e *estate) dailySums() map[personDay]recordsAndQuantity {
 	sums := make(map[personDay]recordsAndQuantity)
-	e.View(func(v *command.Reading) {
+	e.View(func(v *command.ReadView) {
 		for _, p := range []path.Path{physics, chemistry} {
-			for row := range daily.OfProject(v, tree.Find(v, p).Born, 0, schema.MaxTime) {
+			for row := range daily.OfProject(v, tree.Find(v, p).NodeID, 0, schema.MaxTime) {
 				who := row.Key.Name(v)
 				if row.Key.Person != 0 {
 					who = fmt.Sprint(row.Key.Person)
@@ -247,7 +247,7 @@ func TestDailySumsHaveNoLogins(t *testing.T) {
 	e.connect(e.run(1, "/user/marzipan", physics, 1), e.run(2, "marzipan", physics, 1))
 	e.Change(&pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: "/user/marzipan", Name: "nougat"}}})
 	var names []string
-	e.View(func(v *command.Reading) {
+	e.View(func(v *command.ReadView) {
 		for row := range daily.Rows.All(v) {
 			names = append(names, row.Key.Name(v))
 			if stored := row.Key.AppendKey(kvtest.Encode(row, (*daily.Row).Fields)); strings.Contains(string(stored), "marzipan") {

@@ -28,7 +28,7 @@
 //
 //   - Funds are a project's allocations (grants for a period) and its payer (accounts with a monthly budget).
 //   - A minor unit is the smallest amount of an asset, such as a cent. A part is 10^-9 of a minor unit.
-//   - A Born is the unique id of a node of the tree. A namesake is a later node with the same path.
+//   - A NodeID is the unique id of a node of the tree. A namesake is a later node with the same path.
 //
 // # Files
 //

@@ -66,7 +66,7 @@ func checkRemove(tx *command.Tx, p path.Path) error {
 
 // checkProjectIdle returns an error if any usage of the project is still accruing.
 func checkProjectIdle(tx *command.Tx, n *tree.Node) error {
-	for b := range bill.Table.Between(tx, schema.FirstBillKey(n.Born, 0), schema.FirstBillKey(n.Born+1, 0)) {
+	for b := range bill.Table.Between(tx, schema.FirstBillKey(n.NodeID, 0), schema.FirstBillKey(n.NodeID+1, 0)) {
 		if b.Next == 0 {
 			continue
 		}
@@ -88,11 +88,11 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 	if err := meter.CheckNotRepricing(tx, n); err != nil {
 		return err
 	}
-	if count, _ := meter.FailedCounts.Get(tx, schema.NodeID(n.Born)); count.N > 0 {
+	if count, _ := meter.FailedCounts.Get(tx, schema.NodeID(n.NodeID)); count.N > 0 {
 		return fault.Conflict.New("%s still has %d failed usage records: retry or discard them first", n.Path, count.N).With("path", string(n.Path))
 	}
 	for scheduled := range bill.SettlementQueue.All(tx) {
-		if scheduled.Bill.Resource != n.Born {
+		if scheduled.Bill.Resource != n.NodeID {
 			continue
 		}
 		b, _ := bill.Table.Get(tx, scheduled.Bill)
@@ -124,7 +124,7 @@ func onRemove(tx *command.Tx, p path.Path) {
 	}
 	if tree.IsProject(p) {
 		projectRef := tree.RefTo(tx, p)
-		meter.ForgetRecount(tx, projectRef.Born)
+		meter.ForgetRecount(tx, projectRef.NodeID)
 		project.RetireFields(tx, projectRef, hasLines(tx, projectRef))
 		retireProject(tx, p)
 	}
@@ -135,15 +135,15 @@ func retireProject(tx *command.Tx, p path.Path) {
 	month, _ := calendar.Month(tx.Time)
 	funds.Spendings.Delete(tx.Tx, funds.BudgetKey{Month: month, Payer: p})
 	funds.BudgetWarnings.Delete(tx.Tx, p)
-	funds.ProjectClassTable.Delete(tx.Tx, schema.NodeID(tree.Find(tx, p).Born))
-	admin.CancelAllocations(tx, tree.Find(tx, p).Born)
+	funds.ProjectClassTable.Delete(tx.Tx, schema.NodeID(tree.Find(tx, p).NodeID))
+	admin.CancelAllocations(tx, tree.Find(tx, p).NodeID)
 	meter.Removals.Put(tx.Tx, meter.Removal{Project: p, When: tx.Time - tx.Time%calendar.Second})
 }
 
 // hasLines reports whether any usage of a project is on record.
 func hasLines(r kv.Reader, projectRef tree.Ref) bool {
-	l, ok := bill.FirstLine(r, bill.LineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: projectRef.Born}, Month: schema.MaxTime})
-	return ok && l.Key.Project == projectRef.Born
+	l, ok := bill.FirstLine(r, bill.LineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: projectRef.NodeID}, Month: schema.MaxTime})
+	return ok && l.Key.Project == projectRef.NodeID
 }
 
 // listHolds implements the hook Holds.
@@ -159,7 +159,7 @@ func listHolds(r kv.Reader, add func(command.Hold)) {
 // postClaim implements the hook PayClaim.
 func postClaim(tx *command.Tx, paid command.ClaimPayment) {
 	p := posting.Posting{
-		Kind: posting.Payment, Project: tree.Ref{Path: paid.Project, Born: paid.ProjectBorn}, Resource: paid.Resource,
+		Kind: posting.Payment, Project: tree.Ref{Path: paid.Project, NodeID: paid.ProjectNodeID}, Resource: paid.Resource,
 		Account: project.Paying{ID: paid.AccountID, Path: paid.Account}, Asset: paid.Asset, Amount: paid.Amount, Step: paid.Step,
 	}
 	p.UsageMonth, _ = calendar.Month(paid.PaidAt)
@@ -173,5 +173,5 @@ func postClaim(tx *command.Tx, paid command.ClaimPayment) {
 func projectOfAllocation(r kv.Reader, id string) (path.Path, uint64) {
 	number, _ := strconv.ParseUint(id, 10, 64) // no allocation has the id 0
 	a, _ := funds.FindAllocation(r, number)
-	return a.Project.Path, a.Project.Born
+	return a.Project.Path, a.Project.NodeID
 }

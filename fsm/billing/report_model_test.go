@@ -119,7 +119,7 @@ func (m *reportModel) checkRandomReport() {
 func (m *reportModel) fetchPages(req *pb.UsageReportRequest) (rows []*pb.UsageRow, err error) {
 	for {
 		var res *pb.UsageReportResponse
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			v.Caller = command.Caller{Principal: command.System, Session: fmt.Sprint(m.draw.IntN(2))}
 			res, err = fsm.Ask(v, billing.Report, req)
 		})

@@ -19,7 +19,7 @@ import (
 // workOf returns the units of work that a query takes.
 func (e *estate) workOf(query *command.Definition, req proto.Message) (work int64) {
 	e.t.Helper()
-	e.View(func(v *command.Reading) {
+	e.View(func(v *command.ReadView) {
 		v.Caller, v.View = command.Caller{Principal: command.System}, v.CountingWork()
 		if _, err := query.Ask(v, req); err != nil {
 			e.t.Fatalf("%s: %v", query.Name, err)
@@ -179,7 +179,7 @@ func TestQueryStopsWhenItsCallerLeaves(t *testing.T) {
 		billing.Report.Definition: &pb.UsageReportRequest{By: []string{"instance"}},
 		billing.Verify.Definition: &pb.VerifyUsageRequest{},
 	} {
-		e.View(func(v *command.Reading) {
+		e.View(func(v *command.ReadView) {
 			polls := 0
 			v.Caller = command.Caller{Principal: command.System}
 			v.Cancelled = func() bool {

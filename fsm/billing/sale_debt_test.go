@@ -14,7 +14,7 @@ import (
 func (s *shop) hasSaleDebts() (found bool) {
 	for _, table := range schema.Tables.Tables() {
 		if table.Name() == "usage/sale_debt" {
-			s.View(func(r *command.Reading) { found = !table.IsEmpty(r) })
+			s.View(func(r *command.ReadView) { found = !table.IsEmpty(r) })
 		}
 	}
 	return found

@@ -115,7 +115,7 @@ func TestSummaryOmitsAnErasedName(t *testing.T) {
 			e.wantSummary("2026-04", reason+" j1 store 2026-03 -60.00")
 
 			var id uint64
-			e.View(func(v *command.Reading) { id = tree.Find(v, "/user/okafor").Born })
+			e.View(func(v *command.ReadView) { id = tree.Find(v, "/user/okafor").NodeID })
 			fsmtest.Must(e.Operator, erasure.Erase, &pb.ErasePersonRequest{Id: id})
 			for range 20 {
 				e.wait(1)

@@ -86,7 +86,7 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	}, "03040170016d0a060e010a2f70726f6a6563742f700b2f7265736f757263652f7202000802010914")
 	checkBytes(t, "bill", (*bill.Bill).Fields, bill.Bill{
 		Key: schema.BillKey{Month: 5, ProjectPlanKey: of}, Paths: at, Next: 6, Of: "/project",
-		Payer: project.Payer{From: 7, Accounts: []project.Paying{{ID: id, Path: "/account/a"}}, Asset: "USD", Most: money.Amount{Lo: 8}, Scale: 2},
+		Payer: project.Payer{From: 7, Accounts: []project.Paying{{ID: id, Path: "/account/a"}}, Asset: "USD", MonthlyBudget: money.Amount{Lo: 8}, Scale: 2},
 		Moved: []money.Amount{{Lo: 9}}, Steps: 10,
 	}, "0a030401700a2f70726f6a6563742f700b2f7265736f757263652f720c0e000101020a2f6163636f756e742f610355534400080200082f70726f6a6563740109000a")
 }

@@ -308,7 +308,7 @@ func TestAScopeOfAbacusIsARole(t *testing.T) {
 	caller := command.Caller{
 		Principal: "/workload/cloud", Method: command.ByIssuer, Issued: e.Position().Time, Issuer: "https://uaa", Scopes: []string{"abacus.usage.vm.write"},
 	}
-	e.View(func(v *command.Reading) {
+	e.View(func(v *command.ReadView) {
 		i, _ := identity.IssuerNamed(v, caller.Issuer)
 		caller.IssuerIndex = i.Index
 	})
@@ -812,7 +812,7 @@ func TestPlans(t *testing.T) {
 		t.Fatalf("the second version is %v, %v", list, err)
 	}
 	var at path.Path = store
-	e.View(func(v *command.Reading) {
+	e.View(func(v *command.ReadView) {
 		for day, want := range map[string]uint32{"2026-03-02": 1, "2026-03-03": 2} {
 			if p, err := billing.FindPlan(v, at, "basic", instant(day+"T00:00:00Z").UnixNano()); err != nil || p.ID.Version != want {
 				t.Errorf("on %s the plan is %v, %v, want version %d", day, p, err, want)

@@ -33,7 +33,7 @@ const maxFindings = 100
 
 // verifier holds the totals, points and lines that it recomputes from the records, all in memory.
 type verifier struct {
-	v      *command.Reading
+	v      *command.ReadView
 	res    *pb.VerifyUsageResponse
 	plans  map[schema.ProjectPlanKey]plan.Versions
 	totals map[bill.TotalKey]*big.Int
@@ -57,7 +57,7 @@ func (f *verifier) addFinding(format string, args ...any) {
 	}
 }
 
-func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageResponse, error) {
+func verify(v *command.ReadView, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageResponse, error) {
 	f := &verifier{
 		v: v, res: &pb.VerifyUsageResponse{Index: v.Index},
 		plans:     make(map[schema.ProjectPlanKey]plan.Versions),

@@ -30,7 +30,7 @@ type accountInBudget struct {
 // budgetOfProject tells the budget of a project from that of an earlier one with the same path.
 type budgetOfProject struct {
 	funds.MonthlyBudget
-	born uint64
+	nodeID uint64
 }
 
 // verifyFunds checks holds, budgets and allocations against the records of what was reserved and paid.
@@ -55,8 +55,8 @@ func (f *fundsVerifier) addPayment(account command.ID, projectRef tree.Ref, mont
 }
 
 func (f *fundsVerifier) addToBudget(account command.ID, projectRef tree.Ref, at int64, asset string, amount *big.Int) {
-	if projectRef.Born != 0 {
-		budget := budgetOfProject{funds.BudgetAt(projectRef.Path, at, asset), projectRef.Born}
+	if projectRef.NodeID != 0 {
+		budget := budgetOfProject{funds.BudgetAt(projectRef.Path, at, asset), projectRef.NodeID}
 		f.budgets.Add(budget, amount)
 		f.spenders.Add(accountInBudget{budget, account}, amount)
 	}
@@ -97,18 +97,18 @@ func (f *fundsVerifier) compareHolds() {
 // format 4, whose payments are not all on record.
 func (f *fundsVerifier) compareBudgets() {
 	for row := range funds.Spendings.All(f.v) {
-		if row.Born == 0 {
+		if row.NodeID == 0 {
 			continue
 		}
 		for _, counted := range append([]funds.AssetAmount{{Asset: row.Asset, Amount: row.Amount}}, row.Others...) {
 			// Adding 0 makes sure that a stored budget is compared even if it has no payments.
-			f.budgets.Add(budgetOfProject{funds.MonthlyBudget{BudgetKey: row.Key, Asset: counted.Asset}, row.Born}, new(big.Int))
+			f.budgets.Add(budgetOfProject{funds.MonthlyBudget{BudgetKey: row.Key, Asset: counted.Asset}, row.NodeID}, new(big.Int))
 		}
 	}
 	for _, b := range f.budgets.Keys {
 		row, ok := funds.Spendings.Get(f.v, b.BudgetKey)
-		// Skip rows from before format 4, whose Born is 0, and the budgets of removed projects.
-		if ok && row.Born != b.born || !schema.IsSameNode(f.v, b.Payer, b.born) {
+		// Skip rows from before format 4, whose NodeID is 0, and the budgets of removed projects.
+		if ok && row.NodeID != b.nodeID || !schema.IsSameNode(f.v, b.Payer, b.nodeID) {
 			continue
 		}
 		if counted, want := b.Used(f.v), f.budgets.Sums[b]; counted.Big().Cmp(want) != 0 {

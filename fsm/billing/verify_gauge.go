@@ -54,7 +54,7 @@ func (f *verifier) noteLateFailures() {
 		}
 		if measures, ok := s.ScaledMeasures(version.Digits); ok {
 			names := bill.SeriesNames{
-				Project: projectNode.Born, Resource: failure.Seen.Resource, Plan: s.Plan,
+				Project: projectNode.NodeID, Resource: failure.Seen.Resource, Plan: s.Plan,
 				Instance: s.Instance, Space: s.Space, Consumer: s.Consumer,
 			}
 			f.noteReport(&bill.Series{ID: names.Hash(), SeriesNames: names}, version, version.Quantities(measures), s.End)

@@ -33,8 +33,8 @@ const (
 )
 
 // RequireAdmin checks that the caller of v may manage stores.
-func RequireAdmin(v *command.Reading) error {
-	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
+func RequireAdmin(v *command.ReadView) error {
+	if err := identity.CheckCredential(v, &v.Caller, v.Time); err != nil {
 		return err
 	}
 	return acl.Allow(v, &v.Caller, v.Time, adminNeeds(v))

@@ -146,7 +146,7 @@ func TestLoanEndsWithThePermission(t *testing.T) {
 	}
 	wantUntil := func(login, want int64) {
 		t.Helper()
-		l.View(func(v *command.Reading) {
+		l.View(func(v *command.ReadView) {
 			v.Caller = command.Caller{Principal: "/user/lab/rosa", Method: command.ByCertificate, Issued: v.Time, Expires: login}
 			access, err := bucket.Authorize(v, "/data/sky", []command.Operation{command.Read}, now+60*minute)
 			if err != nil || access.Until != want {
@@ -182,7 +182,7 @@ func TestLoanEndsWithTheMembership(t *testing.T) {
 		Path: "/data", IfVersion: 1, Annotation: &pb.Annotation{Tag: "clause", Unique: 1, Content: &pb.Annotation_Clause{Clause: everybodyIsBound}},
 	}}})
 	fsmtest.Must(l.Operator, acl.Grant, &pb.GrantPermissionRequest{Path: "/data/sky", Operations: []string{"Read"}, To: []string{"/project/sky"}})
-	l.View(func(v *command.Reading) {
+	l.View(func(v *command.ReadView) {
 		v.Caller = command.Caller{Principal: "/user/rosa", Method: command.ByCertificate, Issued: v.Time}
 		access, err := bucket.Authorize(v, "/data/sky", []command.Operation{command.Read}, now+60*minute)
 		if err != nil || access.Until != now+30*minute {
@@ -240,7 +240,7 @@ func TestKeysOfFormat3KeepTheirScope(t *testing.T) {
 		l.want("", l.put(&pb.StoreSettings{Name: "lab"}))
 		placeAndWant := func(when string, want bool) {
 			l.want("", l.place(l.Operator, "/data/sky", "lab", "sky", "survey/"))
-			l.View(func(v *command.Reading) {
+			l.View(func(v *command.ReadView) {
 				v.Caller = command.Caller{Principal: "/user/operator", Operator: true, Method: command.ByCertificate, Issued: v.Time}
 				access, err := bucket.Authorize(v, "/data/sky", []command.Operation{command.Read}, v.Time+minute)
 				if err != nil || access.CurrentOnly != want {

@@ -120,12 +120,12 @@ type Access struct {
 
 // Authorize checks that the caller may perform the operations on a dataset. It returns the dataset's placement, and
 // how long the access lasts, up to the log time limit.
-func Authorize(v *command.Reading, dataset string, operations []command.Operation, limit int64) (Access, error) {
+func Authorize(v *command.ReadView, dataset string, operations []command.Operation, limit int64) (Access, error) {
 	p, err := parseDataset(dataset)
 	if err != nil {
 		return Access{}, err
 	}
-	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
+	if err := identity.CheckCredential(v, &v.Caller, v.Time); err != nil {
 		return Access{}, err
 	}
 	if err := acl.Allow(v, &v.Caller, v.Time, loanNeeds(p, operations)); err != nil {
@@ -184,7 +184,7 @@ func recordLoan(tx *command.Tx, req *statev1.RecordLoanRequest) (*statev1.Record
 	}
 	pruneLoans(tx)
 	l := loan{
-		loanKey: loanKey{placement.dataset.Born, expires, tx.NewID()}, borrower: tree.RefTo(tx, tx.Caller.Principal),
+		loanKey: loanKey{placement.dataset.NodeID, expires, tx.NewID()}, borrower: tree.RefTo(tx, tx.Caller.Principal),
 		accessKeyID: req.AccessKeyId, urls: req.Urls, issued: tx.Time,
 	}
 	for _, o := range operations {
@@ -247,7 +247,7 @@ func maySeeLoans(_ kv.Reader, req *pb.LentRequest) ([]command.Need, error) {
 	return []command.Need{{Operation: command.View, Path: p}}, err
 }
 
-func listLoans(v *command.Reading, req *pb.LentRequest) (*pb.LentResponse, error) {
+func listLoans(v *command.ReadView, req *pb.LentRequest) (*pb.LentResponse, error) {
 	p, _ := parseDataset(req.Path)
 	n := tree.Find(v, p)
 	if n == nil {
@@ -257,7 +257,7 @@ func listLoans(v *command.Reading, req *pb.LentRequest) (*pb.LentResponse, error
 	if err != nil {
 		return nil, err
 	}
-	from := loanKey{dataset: n.Born}
+	from := loanKey{dataset: n.NodeID}
 	if req.Cursor != "" {
 		expires, id, _ := strings.Cut(req.Cursor, "-")
 		var ok bool
@@ -268,14 +268,14 @@ func listLoans(v *command.Reading, req *pb.LentRequest) (*pb.LentResponse, error
 		}
 	}
 	if from.expires <= v.Time {
-		from = loanKey{dataset: n.Born, expires: v.Time + 1}
+		from = loanKey{dataset: n.NodeID, expires: v.Time + 1}
 	}
 	admin := acl.MayOne(v, &v.Caller, v.Time, command.Admin)(p)
 	self := tree.RefTo(v, v.Caller.Principal)
 	names := acl.NamesFor(v, &v.Caller, v.Time)
 	res := &pb.LentResponse{}
-	for l := range loans.Between(v, from, loanKey{dataset: n.Born + 1}) {
-		if !admin && (self.Born == 0 || l.borrower.Born != self.Born) {
+	for l := range loans.Between(v, from, loanKey{dataset: n.NodeID + 1}) {
+		if !admin && (self.NodeID == 0 || l.borrower.NodeID != self.NodeID) {
 			continue
 		}
 		if len(res.Loans) == limit {

@@ -14,7 +14,7 @@ import (
 
 // outlastingLoans implements command.Hooks.AfterAccessLoss. A store accepts a temporary key until it expires, so
 // this warns about borrowers who would lose a permission on a dataset but still hold a key with it.
-func outlastingLoans(v *command.Reading, after kv.Reader, p path.Path) (sentences []string) {
+func outlastingLoans(v *command.ReadView, after kv.Reader, p path.Path) (sentences []string) {
 	if !tree.Data.Covers(p) {
 		return nil
 	}
@@ -25,7 +25,7 @@ func outlastingLoans(v *command.Reading, after kv.Reader, p path.Path) (sentence
 	}
 	var borrowers []path.Path
 	until := make(map[path.Path]int64)
-	for l := range loans.Between(v, loanKey{dataset: dataset.Born, expires: v.Time + 1}, loanKey{dataset: dataset.Born + 1}) {
+	for l := range loans.Between(v, loanKey{dataset: dataset.NodeID, expires: v.Time + 1}, loanKey{dataset: dataset.NodeID + 1}) {
 		borrower := l.borrower.Current(v)
 		operations, _ := ParseOperations(l.operations)
 		isLost := func(o command.Operation) bool {

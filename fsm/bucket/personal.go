@@ -21,7 +21,7 @@ func exportLoan(_ kv.Reader, _ *personal.Person, l *loan, out *personal.Record) 
 // a time, because a path's count may include the loans of someone else who had the same name.
 func moveLoanCount(tx *command.Tx, p *personal.Person, l *loan) (keep bool) {
 	alias := p.AliasOf(l.borrower.Path)
-	isPersons := l.borrower.Born == p.ID || p.HeldAlone(l.borrower.Path)
+	isPersons := l.borrower.NodeID == p.ID || p.HeldAlone(l.borrower.Path)
 	stored, _ := loans.Get(tx, l.loanKey) // a version in the history is not counted
 	if isPersons && stored.borrower == l.borrower && l.borrower.Path != alias {
 		addToLoanCount(tx, l.borrower.Path, -1)

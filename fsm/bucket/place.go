@@ -49,7 +49,7 @@ func (p Placement) key() kv.StringKey { return locationKey(p.Store, p.Bucket, p.
 
 var (
 	placements = kv.NewTable(&Schema, "bucket/placement", (*Placement).fields, Placement.key, 0)
-	byDataset  = kv.NewUnique(&Schema, placements, "bucket/placement-by-dataset", func(p Placement) kv.Uint64Key { return kv.Uint64Key(p.dataset.Born) })
+	byDataset  = kv.NewUnique(&Schema, placements, "bucket/placement-by-dataset", func(p Placement) kv.Uint64Key { return kv.Uint64Key(p.dataset.NodeID) })
 )
 
 // firstPlacementWithin returns the first placement whose key starts with start, or nil.
@@ -108,7 +108,7 @@ func placementOf(r kv.Reader, p path.Path) (Placement, error) {
 	if n == nil {
 		return Placement{}, command.NotFound(p)
 	}
-	placement, ok := byDataset.Find(r, kv.Uint64Key(n.Born))
+	placement, ok := byDataset.Find(r, kv.Uint64Key(n.NodeID))
 	if !ok {
 		return Placement{}, fault.Conflict.New("%s is not placed in a bucket: an admin can do that with `acquired drive place`", p).With("path", string(p))
 	}
@@ -203,7 +203,7 @@ func unplaceDataset(tx *command.Tx, req *pb.UnplaceDatasetRequest) (*pb.PlaceDat
 // ListPlacements lists placed datasets in the order of the tree.
 var ListPlacements = command.DefineQuery(&Commands, "bucket.placements", command.Public, listPlacements)
 
-func listPlacements(v *command.Reading, req *pb.PlacementsRequest) (*pb.PlacementsResponse, error) {
+func listPlacements(v *command.ReadView, req *pb.PlacementsRequest) (*pb.PlacementsResponse, error) {
 	limit, err := command.Lines(req.Limit)
 	if err != nil {
 		return nil, err
@@ -217,7 +217,7 @@ func listPlacements(v *command.Reading, req *pb.PlacementsRequest) (*pb.Placemen
 	res := &pb.PlacementsResponse{}
 	mayList := acl.MayOne(v, &v.Caller, v.Time, command.Read, command.Admin)
 	for n := range tree.DescendantsBut(v, tree.Data, after, acl.BarrenFor(v, command.View)) {
-		p, ok := byDataset.Find(v, kv.Uint64Key(n.Born))
+		p, ok := byDataset.Find(v, kv.Uint64Key(n.NodeID))
 		if !ok || !mayList(n.Path) {
 			continue
 		}

@@ -252,7 +252,7 @@ func errNoStore(name string) error { return fault.NotFound.New("store %s not fou
 // ListStores lists the stores.
 var ListStores = command.DefineQuery(&Commands, "bucket.stores",
 	func(r kv.Reader, _ *pb.StoresRequest) ([]command.Need, error) { return adminNeeds(r), nil },
-	func(v *command.Reading, _ *pb.StoresRequest) (*pb.StoresResponse, error) {
+	func(v *command.ReadView, _ *pb.StoresRequest) (*pb.StoresResponse, error) {
 		res := &pb.StoresResponse{}
 		for s := range stores.All(v) {
 			res.Stores = append(res.Stores, &pb.RegisteredStore{Store: s.Settings(), Features: s.features(), Draining: s.Draining})

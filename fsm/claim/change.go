@@ -48,7 +48,7 @@ func changeClaim(tx *command.Tx, req *pb.ChangeClaimRequest) (*pb.ChangeClaimRes
 	items, _ := parseItems(req.Items)
 	for _, want := range items {
 		rsrc, _ := resourcesByPath.Find(tx, want.path)
-		i := slices.IndexFunc(next.items, func(it item) bool { return it.resource == rsrc.born })
+		i := slices.IndexFunc(next.items, func(it item) bool { return it.resource == rsrc.nodeID })
 		if i < 0 {
 			return nil, fault.Conflict.New("claim %s does not include %s: place a separate claim for it", current.id, want.path).With("id", current.id)
 		}
@@ -84,8 +84,8 @@ func changeClaim(tx *command.Tx, req *pb.ChangeClaimRequest) (*pb.ChangeClaimRes
 	}
 	for _, p := range projects {
 		for i := range oldAmounts {
-			subtractUsage(tx, p.born, current.principal, oldAmounts[i])
-			addUsage(tx, p.born, current.principal, newAmounts[i], 1)
+			subtractUsage(tx, p.nodeID, current.principal, oldAmounts[i])
+			addUsage(tx, p.nodeID, current.principal, newAmounts[i], 1)
 		}
 	}
 	claims.Put(tx.Tx, next)
@@ -100,7 +100,7 @@ func (c *claim) changeUnits(tx *command.Tx, rsrc *resource, index int) error {
 	held := totalLength(it.units)
 	if it.n > held {
 		missing := it.n - held
-		units, ok := takeLowest(tx, rsrc.born, missing, unit{})
+		units, ok := takeLowest(tx, rsrc.nodeID, missing, unit{})
 		if !ok || len(units)+len(it.units) > MaxRanges {
 			l := poolLimit(tx, rsrc, missing)
 			return l.refuse(tx)

@@ -43,7 +43,7 @@ func mayExport(_ kv.Reader, req *pb.ExportProjectsRequest) ([]command.Need, erro
 
 // exporter holds the state of one export, including a cache of the members seen so far.
 type exporter struct {
-	reading *command.Reading
+	reading *command.ReadView
 	// resource limits the export to the quotas of this resource and its descendants.
 	resource path.Path
 	canView  func(path.Path) bool
@@ -56,7 +56,7 @@ type exportedMember struct {
 	visible, disabled bool
 }
 
-func exportProjects(v *command.Reading, req *pb.ExportProjectsRequest) (*pb.ExportProjectsResponse, error) {
+func exportProjects(v *command.ReadView, req *pb.ExportProjectsRequest) (*pb.ExportProjectsResponse, error) {
 	under, resource, _ := parseProjectAndResource(req.Under, req.Resource)
 	for _, p := range [...]path.Path{under, resource} {
 		if p != "" && tree.Find(v, p) == nil {
@@ -83,7 +83,7 @@ func exportProjects(v *command.Reading, req *pb.ExportProjectsRequest) (*pb.Expo
 				With("path", string(under))
 		}
 		exported := &pb.ExportedProject{
-			Path: string(n.Path), Id: strconv.FormatUint(n.Born, 10), Archived: project.IsArchived(v, n.Path),
+			Path: string(n.Path), Id: strconv.FormatUint(n.NodeID, 10), Archived: project.IsArchived(v, n.Path),
 		}
 		if err := e.addMembers(exported, n.Path); err != nil {
 			return nil, err
@@ -132,21 +132,21 @@ func (e *exporter) addQuotas(out *pb.ExportedProject, p path.Path) error {
 	projects := projectChain(e.reading, p)
 	found := make(map[uint64]bool)
 	for _, ancestor := range projects { // nearest first, so that the nearest quota wins
-		for set := range limitsAt(e.reading, limitKey{project: ancestor.born}, 0) {
+		for set := range limitsAt(e.reading, limitKey{project: ancestor.nodeID}, 0) {
 			// An ancestor contributes its default for subprojects, and the project itself contributes its own total.
 			total := set.eachProject
 			if ancestor.path == p {
 				total = set.total
 			}
 			rsrc := resources.Ref(e.reading, idKey(set.resource))
-			if total == noBound || found[rsrc.born] || !e.resource.Covers(rsrc.path) {
+			if total == noBound || found[rsrc.nodeID] || !e.resource.Covers(rsrc.path) {
 				continue
 			}
 			if !e.canView(rsrc.path) {
 				return fault.Denied.New("the export would be incomplete: %s has a quota for a resource that you may not View; name the resource that you need", p).
 					With("path", string(p))
 			}
-			found[rsrc.born] = true
+			found[rsrc.nodeID] = true
 			out.Quotas = append(out.Quotas, e.describeQuota(projects, rsrc, total))
 		}
 	}
@@ -161,7 +161,7 @@ func (e *exporter) describeQuota(projects []projectRef, rsrc *resource, total bo
 	effective := total
 	// Find the quotas that would apply to a claim for one unit. Principal 0 stands for the project as a whole.
 	const wholeProject = 0
-	oneUnit := rollUp(e.reading, []amount{{rsrc.born, 1}})
+	oneUnit := rollUp(e.reading, []amount{{rsrc.nodeID, 1}})
 	for l := range limitsOn(e.reading, projects, wholeProject, oneUnit) {
 		// limitLargest caps a single claim, and so does not limit the total.
 		if l.name != limitLargest && l.max < effective.maxAmount() {
@@ -175,7 +175,7 @@ func (e *exporter) describeQuota(projects []projectRef, rsrc *resource, total bo
 		Total:          total.String(),
 		Effective:      effective.String(),
 		EffectiveBytes: effective.inBytes(unitName),
-		Used:           usageAt(e.reading, counterKey{projects[0].born, rsrc.born, wholeProject}),
+		Used:           usageAt(e.reading, counterKey{projects[0].nodeID, rsrc.nodeID, wholeProject}),
 		Reported:       e.sizeOf(projects[0].path, rsrc.path, unitName),
 	}
 }

@@ -8,7 +8,7 @@ import (
 // These declarations describe changes of the package's tables for the audit log. See package facts.
 
 var _ = facts.Watch(resources, func(r kv.Reader, rsrc *resource, s *facts.Set) {
-	o := s.Add(facts.Node{Path: rsrc.path, Born: rsrc.born}, "resource", "")
+	o := s.Add(facts.Node{Path: rsrc.path, NodeID: rsrc.nodeID}, "resource", "")
 	o.List("ranges", rsrc.sort.formatAll(rsrc.ranges)).Seconds("rest", rsrc.rest).Flag("self_service", rsrc.selfService).Text("unit", rsrc.unit)
 	for _, part := range rsrc.parts {
 		o.Number("part "+string(resourceNode(r, part.resource).Path), part.n)
@@ -16,7 +16,7 @@ var _ = facts.Watch(resources, func(r kv.Reader, rsrc *resource, s *facts.Set) {
 }).Omit(facts.Derived, "above", "sort")
 
 var _ = facts.Watch(limitTable, func(r kv.Reader, set *limitSet, s *facts.Set) {
-	o := s.AddFor(facts.Node{Path: set.name, Born: set.project}, "quota", resourceNode(r, set.resource)).SeenBy(facts.RelatedReaders)
+	o := s.AddFor(facts.Node{Path: set.name, NodeID: set.project}, "quota", resourceNode(r, set.resource)).SeenBy(facts.RelatedReaders)
 	o.Text("total", set.total.String()).Text("each_project", set.eachProject.String())
 	o.Text("each_principal", set.eachPrincipal.String()).Text("largest", set.largest.String())
 	for _, own := range set.of {
@@ -24,11 +24,11 @@ var _ = facts.Watch(limitTable, func(r kv.Reader, set *limitSet, s *facts.Set) {
 	}
 }).Omit(facts.Derived, "of.principal")
 
-func resourceNode(r kv.Reader, born uint64) facts.Node {
-	if rsrc := resources.Ref(r, idKey(born)); rsrc != nil {
-		return facts.Node{Path: rsrc.path, Born: born}
+func resourceNode(r kv.Reader, nodeID uint64) facts.Node {
+	if rsrc := resources.Ref(r, idKey(nodeID)); rsrc != nil {
+		return facts.Node{Path: rsrc.path, NodeID: nodeID}
 	}
-	return facts.WithID(born)
+	return facts.WithID(nodeID)
 }
 
 var (

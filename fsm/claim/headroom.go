@@ -32,8 +32,8 @@ func (h *Holding) Headroom(r kv.Reader) Headroom {
 		combined.items = append(combined.items, unitClaim.items...)
 	}
 	projects := projectChain(r, h.Project)
-	room.project = projects[0].born
-	room.limits = slices.Collect(limitsOn(r, projects, h.Principal.Born, combined.countedAmounts(r)))
+	room.project = projects[0].nodeID
+	room.limits = slices.Collect(limitsOn(r, projects, h.Principal.NodeID, combined.countedAmounts(r)))
 	return room
 }
 

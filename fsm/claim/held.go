@@ -25,8 +25,8 @@ func Set(tx *command.Tx, id string, project, resource path.Path, n uint64) error
 		if err := rsrc.checkNotPool(); err != nil {
 			return err
 		}
-		c = claim{id: id, project: project, born: tree.Find(tx, project).Born, placed: tx.Time}
-		c.items = []item{{amount: amount{resource: rsrc.born}}}
+		c = claim{id: id, project: project, nodeID: tree.Find(tx, project).NodeID, placed: tx.Time}
+		c.items = []item{{amount: amount{resource: rsrc.nodeID}}}
 	}
 	next := c
 	next.items = []item{{amount: amount{c.items[0].resource, n}}}
@@ -48,8 +48,8 @@ func Set(tx *command.Tx, id string, project, resource path.Path, n uint64) error
 	}
 	for _, p := range projects {
 		for i := range oldAmounts {
-			subtractUsage(tx, p.born, 0, oldAmounts[i])
-			addUsage(tx, p.born, 0, newAmounts[i], 1)
+			subtractUsage(tx, p.nodeID, 0, oldAmounts[i])
+			addUsage(tx, p.nodeID, 0, newAmounts[i], 1)
 		}
 	}
 	if n == 0 {
@@ -76,7 +76,7 @@ func HasRoom(r kv.Reader, project, resource path.Path, n uint64) bool {
 		return false
 	}
 	projects := projectChain(r, project)
-	totals := rollUp(r, []amount{{rsrc.born, n}})
+	totals := rollUp(r, []amount{{rsrc.nodeID, n}})
 	room, _ := roomFor(limitsOn(r, projects, 0, totals))
 	return room > 0
 }

@@ -29,7 +29,7 @@ func (c *claim) countHolding(tx *command.Tx, sign int64) {
 	for _, counted := range c.countedAmounts(tx) {
 		// Principal 0 is the total for the project.
 		for _, principal := range slices.Compact([]uint64{0, c.principal}) {
-			key := counterKey{c.born, counted.resource, principal}
+			key := counterKey{c.nodeID, counted.resource, principal}
 			before, _ := holdingCounters.Get(tx, key)
 			if n := int64(before.n) + sign*int64(counted.n); n > 0 {
 				holdingCounters.Put(tx.Tx, counter{key, uint64(n)})
@@ -52,7 +52,7 @@ func (r *resource) checkKeepsScale(tx *command.Tx, to units.Unit) error {
 		return nil
 	}
 	for c := range holdingCounters.All(tx) {
-		if c.at.resource == r.born {
+		if c.at.resource == r.nodeID {
 			return fault.Conflict.New(`cannot change the unit of %s while queues count running jobs in it: first turn off the counting with "acquired job change-queue"`, r.path).
 				With("resource", string(r.path))
 		}
@@ -81,9 +81,9 @@ func (r *resource) checkNotPool() error {
 // no caller can change the claim.
 func (h *Holding) Place(tx *command.Tx, id string, amounts []uint64) {
 	projects := projectChain(tx, h.Project)
-	c := claim{id: id, project: h.Project, born: projects[0].born, placed: tx.Time}
-	if h.Principal.Born != 0 {
-		c.principal, c.name = h.Principal.Born, h.Principal.Current(tx)
+	c := claim{id: id, project: h.Project, nodeID: projects[0].nodeID, placed: tx.Time}
+	if h.Principal.NodeID != 0 {
+		c.principal, c.name = h.Principal.NodeID, h.Principal.Current(tx)
 	}
 	for i, resource := range h.Resources {
 		if amounts[i] > 0 {
@@ -93,13 +93,13 @@ func (h *Holding) Place(tx *command.Tx, id string, amounts []uint64) {
 	totals := c.countedAmounts(tx)
 	// /project has the largest counters, so it is enough to check those for overflow.
 	top := projects[len(projects)-1]
-	overflows := func(a amount) bool { return usageAt(tx, counterKey{top.born, a.resource, 0})+a.n > MaxAmount }
+	overflows := func(a amount) bool { return usageAt(tx, counterKey{top.nodeID, a.resource, 0})+a.n > MaxAmount }
 	if len(totals) == 0 || slices.ContainsFunc(totals, overflows) {
 		return
 	}
 	for _, p := range projects {
 		for _, counted := range totals {
-			addUsage(tx, p.born, c.principal, counted, 1)
+			addUsage(tx, p.nodeID, c.principal, counted, 1)
 		}
 	}
 	c.countHolding(tx, 1)
@@ -108,7 +108,7 @@ func (h *Holding) Place(tx *command.Tx, id string, amounts []uint64) {
 
 func itemOf(r kv.Reader, resource path.Path, n uint64) item {
 	rsrc, _ := resourcesByPath.Find(r, resource)
-	return item{amount: amount{rsrc.born, n}, parts: rsrc.parts}
+	return item{amount: amount{rsrc.nodeID, n}, parts: rsrc.parts}
 }
 
 // DropHolding deletes a claim that Holding.Place created, if it exists. Its id can be reused at once.
@@ -126,7 +126,7 @@ func (c *claim) isOfHolding() bool { return c.principal != 0 && strings.Contains
 // IDsWithPrefix returns the ids with the given prefix among the claims on a resource.
 func IDsWithPrefix(r kv.Reader, resource path.Path, prefix string) (ids []string) {
 	rsrc, _ := resourcesByPath.Find(r, resource)
-	for c := range claimsByResource.Scan(r, idKey(rsrc.born), kv.StringKey(prefix), false) {
+	for c := range claimsByResource.Scan(r, idKey(rsrc.nodeID), kv.StringKey(prefix), false) {
 		if !strings.HasPrefix(c.id, prefix) {
 			break
 		}

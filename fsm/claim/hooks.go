@@ -35,7 +35,7 @@ func placeInitialClaims(tx *command.Tx, req *pb.CreateProjectRequest) error {
 		return err
 	}
 	c.placed = tx.Time
-	placed, tightest, err := c.placeCopies(tx, []string{fmt.Sprintf("project#%d", c.born)})
+	placed, tightest, err := c.placeCopies(tx, []string{fmt.Sprintf("project#%d", c.nodeID)})
 	if err == nil && len(placed) == 0 {
 		return tightest.refuseSeveral(tx, &c, 1, 0)
 	}
@@ -49,7 +49,7 @@ func checkRemove(tx *command.Tx, p path.Path) error {
 		return nil
 	}
 	projectClaims := 0
-	for c := range claimsByProject.Scan(tx, idKey(tree.Find(tx, p).Born), nil, false) {
+	for c := range claimsByProject.Scan(tx, idKey(tree.Find(tx, p).NodeID), nil, false) {
 		switch {
 		case c.isOfHolding():
 			return nil // the holding's domain refuses the removal, with better advice
@@ -64,34 +64,34 @@ func checkRemove(tx *command.Tx, p path.Path) error {
 }
 
 // onRemove deletes the claims and quotas of a removed project, or the quotas of a removed principal. Records refer
-// to both by Born, the unique id of the node.
+// to both by NodeID, the unique id of the node.
 func onRemove(tx *command.Tx, p path.Path) {
 	switch n := tree.Find(tx, p); {
 	case tree.IsProject(p):
-		releaseProjectClaims(tx, n.Born)
-		dropProjectLimits(tx, n.Born)
+		releaseProjectClaims(tx, n.NodeID)
+		dropProjectLimits(tx, n.NodeID)
 	case identity.IsPrincipal(n):
-		dropPrincipalLimits(tx, n.Born)
+		dropPrincipalLimits(tx, n.NodeID)
 	}
 }
 
-func releaseProjectClaims(tx *command.Tx, born uint64) {
-	for _, listed := range slices.Collect(claimsByProject.Scan(tx, idKey(born), nil, false)) {
+func releaseProjectClaims(tx *command.Tx, nodeID uint64) {
+	for _, listed := range slices.Collect(claimsByProject.Scan(tx, idKey(nodeID), nil, false)) {
 		if c, ok := claims.Get(tx, kv.StringKey(listed.id)); ok { // a nested claim may have ended with its outer claim
 			endClaim(tx, &c)
 		}
 	}
 }
 
-func dropProjectLimits(tx *command.Tx, born uint64) {
-	for _, set := range slices.Collect(limitTable.Between(tx, limitKey{project: born}, limitKey{project: born + 1})) {
+func dropProjectLimits(tx *command.Tx, nodeID uint64) {
+	for _, set := range slices.Collect(limitTable.Between(tx, limitKey{project: nodeID}, limitKey{project: nodeID + 1})) {
 		dropLimits(tx, &set)
 	}
 }
 
-func dropPrincipalLimits(tx *command.Tx, born uint64) {
-	for set := range limitsByPrincipal.Scan(tx, idKey(born), nil, false) {
-		i, _ := set.findPrincipal(born)
+func dropPrincipalLimits(tx *command.Tx, nodeID uint64) {
+	for set := range limitsByPrincipal.Scan(tx, idKey(nodeID), nil, false) {
+		i, _ := set.findPrincipal(nodeID)
 		set.of = slices.Delete(slices.Clone(set.of), i, i+1)
 		set.store(tx)
 	}

@@ -115,13 +115,13 @@ func setLimit(tx *command.Tx, req *pb.SetLimitRequest) (*pb.SetLimitResponse, er
 	if err != nil {
 		return nil, err
 	}
-	set, exists := limitTable.Get(tx, limitKey{projectNode.Born, rsrc.born})
+	set, exists := limitTable.Get(tx, limitKey{projectNode.NodeID, rsrc.nodeID})
 	if !exists {
-		set = limitSet{project: projectNode.Born, resource: rsrc.born, name: project}
+		set = limitSet{project: projectNode.NodeID, resource: rsrc.nodeID, name: project}
 		if err := incrementCount(tx, limitCount, MaxLimits); err != nil {
 			return nil, err
 		}
-		if err := quotasPerUser.Charge(tx, callerOf(tx), limitKey{projectNode.Born, rsrc.born}); err != nil {
+		if err := quotasPerUser.Charge(tx, callerOf(tx), limitKey{projectNode.NodeID, rsrc.nodeID}); err != nil {
 			return nil, err
 		}
 	}
@@ -157,7 +157,7 @@ func (set *limitSet) setPrincipalLimit(tx *command.Tx, req *pb.SetLimitRequest) 
 	if err != nil {
 		return err
 	}
-	i, exists := set.findPrincipal(n.Born)
+	i, exists := set.findPrincipal(n.NodeID)
 	set.of = slices.Clone(set.of) // readers share the stored slice
 	if exists {
 		set.of = slices.Delete(set.of, i, i+1)
@@ -168,7 +168,7 @@ func (set *limitSet) setPrincipalLimit(tx *command.Tx, req *pb.SetLimitRequest) 
 	if len(set.of) >= MaxOfPrincipals {
 		return fault.Exhausted.New("too many principals have their own quota in %[2]s: the limit is %[1]d", len(set.of), set.name)
 	}
-	set.of = slices.Insert(set.of, i, principalLimit{n.Born, principal, total})
+	set.of = slices.Insert(set.of, i, principalLimit{n.NodeID, principal, total})
 	return nil
 }
 

@@ -23,7 +23,7 @@ import (
 // This file creates claims. A claim reserves amounts of resources for a project, and counts against the quotas of
 // the project and its ancestors. A pool is a resource with individual units, such as IP addresses. An appliedLimit
 // is one quota as it applies to a claim: max is the quota, used is the current usage, and each is the amount that
-// one claim adds. Born (or born) is the unique id of a node.
+// one claim adds. NodeID is the unique id of a node.
 
 // Place creates one or more identical claims.
 var Place = command.Since(2, command.Routine(command.Define(&Commands, "claim.place", mayPlace, placeClaims)))
@@ -95,7 +95,7 @@ func (spec *claimSpec) newClaim(r kv.Reader) (c claim, err error) {
 	if n == nil {
 		return c, command.NotFound(spec.project)
 	}
-	c.project, c.born = spec.project, n.Born
+	c.project, c.nodeID = spec.project, n.NodeID
 	for _, it := range spec.items {
 		rsrc, ok := resourcesByPath.Find(r, it.path)
 		switch {
@@ -106,7 +106,7 @@ func (spec *claimSpec) newClaim(r kv.Reader) (c claim, err error) {
 		case it.units != nil && rsrc.sort != it.kind:
 			return c, fault.Invalid.New("the units of %s are %s, not %s", it.path, rsrc.sort, it.kind)
 		}
-		c.items = append(c.items, item{amount: amount{rsrc.born, it.n}, units: it.units, parts: rsrc.parts})
+		c.items = append(c.items, item{amount: amount{rsrc.nodeID, it.n}, units: it.units, parts: rsrc.parts})
 	}
 	return c, nil
 }
@@ -243,7 +243,7 @@ func (c *claim) setPrincipal(tx *command.Tx, p path.Path, action string) error {
 	}
 	person := project.PersonIn(tx, p, c.project, tx.Time)
 	switch {
-	case acl.Barred(tx, tree.Ref{Path: p, Born: n.Born}, identity.Present):
+	case acl.Barred(tx, tree.Ref{Path: p, NodeID: n.NodeID}, identity.Present):
 		refusal := fault.Denied.New("%s is disabled", p).With("path", string(p))
 		return admission.Membership.Refuse(tx, c.project, refusal)
 	case !person.Enters():
@@ -252,7 +252,7 @@ func (c *claim) setPrincipal(tx *command.Tx, p path.Path, action string) error {
 	case action != "" && !person.May(tx, action, p):
 		return fault.Denied.New("%s may not perform the action %s in %s", p, action, c.project).With("path", string(p))
 	}
-	c.principal, c.name = n.Born, p
+	c.principal, c.name = n.NodeID, p
 	return nil
 }
 
@@ -279,7 +279,7 @@ func splitExisting(tx *command.Tx, template *claim, ids []string) (existing []cl
 // matchesRequest reports whether an existing claim is the requested one. It ignores the expiry, which Keep
 // may have removed, and accepts higher security levels, which the project may require.
 func (c *claim) matchesRequest(requested *claim) bool {
-	sameOwner := c.born == requested.born && c.principal == requested.principal
+	sameOwner := c.nodeID == requested.nodeID && c.principal == requested.principal
 	sameItems := slices.EqualFunc(c.items, requested.items, func(have, want item) bool {
 		return have.amount == want.amount && (want.units == nil || slices.Equal(have.units, want.units))
 	})
@@ -321,7 +321,7 @@ func (c *claim) placeCopies(tx *command.Tx, ids []string) (placed []claim, tight
 	}
 	for _, p := range projects {
 		for _, counted := range totals {
-			addUsage(tx, p.born, c.principal, counted, uint64(len(placed)))
+			addUsage(tx, p.nodeID, c.principal, counted, uint64(len(placed)))
 		}
 	}
 	if n := uint64(len(placed)); c.within != "" && n > 0 {
@@ -340,7 +340,7 @@ func (c *claim) nestInOuter(tx *command.Tx, count int) error {
 	}
 	outer, ok := claims.Get(tx, kv.StringKey(c.within))
 	switch {
-	case !ok || outer.born != c.born:
+	case !ok || outer.nodeID != c.nodeID:
 		return fault.NotFound.New("%s has no claim %s", c.project, c.within).With("id", c.within)
 	case outer.within != "":
 		return fault.Conflict.New("claims cannot be nested twice: %s is itself within claim %s", c.within, outer.within).With("id", c.within)
@@ -397,22 +397,22 @@ func (c *claim) takeUnits(tx *command.Tx, lowest []unit) (exhausted appliedLimit
 // pool, so the limit belongs to /project.
 func poolLimit(r kv.Reader, rsrc *resource, each uint64) appliedLimit {
 	size := min(totalLength(rsrc.ranges), MaxAmount)
-	l := appliedLimit{key: counterKey{resource: rsrc.born}, name: limitUnits, project: tree.Projects, max: size, each: each}
-	l.used = l.max - min(l.max, countFreeUnits(r, rsrc.born))
+	l := appliedLimit{key: counterKey{resource: rsrc.nodeID}, name: limitUnits, project: tree.Projects, max: size, each: each}
+	l.used = l.max - min(l.max, countFreeUnits(r, rsrc.nodeID))
 	return l
 }
 
 // takeItemUnits allocates the specific units that an item names, or else the lowest free ones.
 func takeItemUnits(tx *command.Tx, rsrc *resource, it item, lowest *unit) (units []span, ok bool) {
 	if it.units == nil {
-		units, ok = takeLowest(tx, rsrc.born, it.n, *lowest)
+		units, ok = takeLowest(tx, rsrc.nodeID, it.n, *lowest)
 		if ok {
 			*lowest = units[len(units)-1].last
 		}
 		return units, ok
 	}
 	for _, s := range it.units {
-		if !takeRange(tx, rsrc.born, s) {
+		if !takeRange(tx, rsrc.nodeID, s) {
 			return nil, false
 		}
 	}
@@ -498,7 +498,7 @@ func (l *appliedLimit) refusal(r kv.Reader, needed uint64) *fault.Fault {
 }
 
 // holder returns a reference to the claim's principal, or the zero value if it has none.
-func (c *claim) holder() tree.Ref { return tree.Ref{Path: c.name, Born: c.principal} }
+func (c *claim) holder() tree.Ref { return tree.Ref{Path: c.name, NodeID: c.principal} }
 
 // describe converts the limit to its API message.
 func (l *appliedLimit) describe(r kv.Reader, names *acl.Names) *pb.ClaimBound {

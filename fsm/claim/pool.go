@@ -78,10 +78,10 @@ func markFree(tx *command.Tx, pool uint64, s span) {
 func releaseUnits(tx *command.Tx, rsrc *resource, units []span) {
 	for _, s := range units {
 		if rsrc.rest == 0 {
-			markFree(tx, rsrc.born, s)
+			markFree(tx, rsrc.nodeID, s)
 			continue
 		}
-		restingUnits.Put(tx.Tx, restingRange{tx.Time + rsrc.rest, freeRange{rsrc.born, s}})
+		restingUnits.Put(tx.Tx, restingRange{tx.Time + rsrc.rest, freeRange{rsrc.nodeID, s}})
 	}
 }
 
@@ -91,12 +91,12 @@ func changeRanges(tx *command.Tx, rsrc *resource, kind unitKind, ranges []span) 
 		return fault.Conflict.New("the units of %s are %s, not %s", rsrc.path, rsrc.sort, kind)
 	}
 	for _, s := range subtractSpans(rsrc.ranges, ranges) {
-		if !takeRange(tx, rsrc.born, s) {
+		if !takeRange(tx, rsrc.nodeID, s) {
 			return fault.Conflict.New("cannot remove the units %s from %s: some are claimed, or in their rest period after a release", rsrc.sort.format(s), rsrc.path)
 		}
 	}
 	for _, s := range subtractSpans(ranges, rsrc.ranges) {
-		markFree(tx, rsrc.born, s)
+		markFree(tx, rsrc.nodeID, s)
 	}
 	rsrc.sort, rsrc.ranges = kind, ranges
 	return nil

@@ -45,7 +45,7 @@ func mayList(_ kv.Reader, req *pb.ResourcesRequest) ([]command.Need, error) {
 }
 
 // listResources returns a page of the resources that the caller may View.
-func listResources(v *command.Reading, req *pb.ResourcesRequest) (*pb.ResourcesResponse, error) {
+func listResources(v *command.ReadView, req *pb.ResourcesRequest) (*pb.ResourcesResponse, error) {
 	pageSize, _ := command.Lines(req.Limit)
 	under, after := tree.Resources, path.Path(req.Cursor)
 	if req.Under != "" {
@@ -55,7 +55,7 @@ func listResources(v *command.Reading, req *pb.ResourcesRequest) (*pb.ResourcesR
 	canView := acl.MayOne(v, &v.Caller, v.Time, command.View)
 	names := acl.NamesFor(v, &v.Caller, v.Time)
 	for n := range tree.Subtree(v, under, after) {
-		rsrc := resources.Ref(v, idKey(n.Born))
+		rsrc := resources.Ref(v, idKey(n.NodeID))
 		if rsrc == nil || !canView(n.Path) {
 			continue
 		}
@@ -119,7 +119,7 @@ func parseLimitsCursor(cursor string) (uint64, error) {
 }
 
 // checkReadAny checks that the caller has Read on at least one of the paths. It ignores empty paths.
-func checkReadAny(v *command.Reading, paths ...path.Path) error {
+func checkReadAny(v *command.ReadView, paths ...path.Path) error {
 	var needs []command.Need
 	for _, p := range paths {
 		if p != "" {
@@ -130,7 +130,7 @@ func checkReadAny(v *command.Reading, paths ...path.Path) error {
 }
 
 // listLimits returns a page of the quotas of a project, of a resource, or of both.
-func listLimits(v *command.Reading, req *pb.LimitsRequest) (*pb.LimitsResponse, error) {
+func listLimits(v *command.ReadView, req *pb.LimitsRequest) (*pb.LimitsResponse, error) {
 	projectPath, resourcePath, _ := parseProjectAndResource(req.Project, req.Resource)
 	if err := checkReadAny(v, projectPath, resourcePath); err != nil {
 		return nil, err
@@ -141,14 +141,14 @@ func listLimits(v *command.Reading, req *pb.LimitsRequest) (*pb.LimitsResponse, 
 		if n == nil {
 			return nil, command.NotFound(projectPath)
 		}
-		key.project = n.Born
+		key.project = n.NodeID
 	}
 	if resourcePath != "" {
 		n := tree.Find(v, resourcePath)
 		if n == nil {
 			return nil, command.NotFound(resourcePath)
 		}
-		key.resource = n.Born
+		key.resource = n.NodeID
 	}
 	pageSize, _ := command.Lines(req.Limit)
 	after, _ := parseLimitsCursor(req.Cursor)
@@ -206,7 +206,7 @@ func (set *limitSet) describe(r kv.Reader, names *acl.Names) *pb.ClaimLimit {
 	}
 	for _, own := range set.of {
 		res.Principals = append(res.Principals, &pb.PrincipalLimit{
-			Principal: names.Of(tree.Ref{Path: own.name, Born: own.principal}.Current(r)),
+			Principal: names.Of(tree.Ref{Path: own.name, NodeID: own.principal}.Current(r)),
 			Total:     own.total.String(),
 			Used:      usageAt(r, counterKey{set.project, set.resource, own.principal}),
 		})
@@ -256,7 +256,7 @@ const maxScanned = 10_000
 
 // listClaims returns a page of the claims that match the request. Callers see their own claims, and those
 // for which they have Read on the project or on one of the resources.
-func listClaims(v *command.Reading, req *pb.ClaimsRequest) (*pb.ClaimsResponse, error) {
+func listClaims(v *command.ReadView, req *pb.ClaimsRequest) (*pb.ClaimsResponse, error) {
 	pageSize, _ := command.Lines(req.Limit)
 	after, _ := parseClaimCursor(req.Cursor)
 	filter, err := newClaimFilter(v, req)
@@ -266,7 +266,7 @@ func listClaims(v *command.Reading, req *pb.ClaimsRequest) (*pb.ClaimsResponse, 
 	canRead := acl.MayOne(v, &v.Caller, v.Time, command.Read)
 	self := tree.Find(v, v.Caller.Principal)
 	canView := func(c *claim) bool {
-		isOwn := self != nil && c.principal == self.Born
+		isOwn := self != nil && c.principal == self.NodeID
 		return isOwn || canRead(c.project) || slices.ContainsFunc(c.resources(v), canRead)
 	}
 	res := &pb.ClaimsResponse{}
@@ -333,7 +333,7 @@ type claimFilter struct {
 }
 
 // newClaimFilter builds the filter for a request. An empty request selects the caller's own claims.
-func newClaimFilter(v *command.Reading, req *pb.ClaimsRequest) (f claimFilter, err error) {
+func newClaimFilter(v *command.ReadView, req *pb.ClaimsRequest) (f claimFilter, err error) {
 	f.id, f.within = req.Id, req.Within
 	f.project, f.resource, _ = parseProjectAndResource(req.Project, req.Resource)
 	principal, _ := path.Parse(req.Principal)
@@ -349,7 +349,7 @@ func newClaimFilter(v *command.Reading, req *pb.ClaimsRequest) (f claimFilter, e
 		}
 	}
 	if n := tree.Find(v, principal); n != nil {
-		f.principal = n.Born
+		f.principal = n.NodeID
 	}
 	return f, nil
 }
@@ -389,11 +389,11 @@ func (f *claimFilter) scan(r kv.Reader, after claimCursor) iter.Seq2[claimCursor
 		}
 		// Finish the node at which the previous page stopped.
 		resumed := tree.Find(r, after.node)
-		if resumed != nil && !yieldAll(resumed.Path, index.Scan(r, idKey(resumed.Born), from, false)) {
+		if resumed != nil && !yieldAll(resumed.Path, index.Scan(r, idKey(resumed.NodeID), from, false)) {
 			return
 		}
 		for n := range tree.Subtree(r, under, after.node) {
-			if !yield(claimCursor{node: n.Path}, nil) || !yieldAll(n.Path, index.Scan(r, idKey(n.Born), nil, false)) {
+			if !yield(claimCursor{node: n.Path}, nil) || !yieldAll(n.Path, index.Scan(r, idKey(n.NodeID), nil, false)) {
 				return
 			}
 		}
@@ -428,7 +428,7 @@ func mayAskRoom(_ kv.Reader, req *pb.RoomRequest) ([]command.Need, error) {
 }
 
 // showRoom returns how many more of the requested claims would fit, and the tightest limit.
-func showRoom(v *command.Reading, req *pb.RoomRequest) (*pb.RoomResponse, error) {
+func showRoom(v *command.ReadView, req *pb.RoomRequest) (*pb.RoomResponse, error) {
 	spec, _ := parseClaimSpec(req.Project, req.Principal, req.Items)
 	if err := checkReadAny(v, append(spec.resources(), spec.project)...); err != nil {
 		return nil, err
@@ -442,7 +442,7 @@ func showRoom(v *command.Reading, req *pb.RoomRequest) (*pb.RoomResponse, error)
 		if n == nil {
 			return nil, command.NotFound(spec.principal)
 		}
-		c.principal = n.Born
+		c.principal = n.NodeID
 	}
 	projects := projectChain(v, c.project)
 	totals := c.countedAmounts(v)
@@ -476,7 +476,7 @@ func mayFit(_ kv.Reader, req *pb.FittingRequest) ([]command.Need, error) {
 
 // listFitting returns the visible resources that are certified for the required levels and have room for the
 // project. It filters one page of listResources, so a page may be short or empty.
-func listFitting(v *command.Reading, req *pb.FittingRequest) (*pb.FittingResponse, error) {
+func listFitting(v *command.ReadView, req *pb.FittingRequest) (*pb.FittingResponse, error) {
 	levels, _ := project.ParseLevels(req.Levels)
 	projectPath, err := path.Parse(req.Project)
 	if err != nil {

@@ -105,7 +105,7 @@ func (c *claim) subtractFromCounters(tx *command.Tx) {
 	totals := c.countedAmounts(tx)
 	for _, p := range projectChain(tx, c.project) {
 		for _, counted := range totals {
-			subtractUsage(tx, p.born, c.principal, counted)
+			subtractUsage(tx, p.nodeID, c.principal, counted)
 		}
 	}
 }

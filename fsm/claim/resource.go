@@ -120,7 +120,7 @@ func resolveParts(r kv.Reader, items []itemSpec) (parts []amount, err error) {
 		if rsrc.sort != noUnits {
 			return nil, fault.Invalid.New("%s is a pool, so it cannot be a part of another resource: claim it directly", it.path)
 		}
-		parts = append(parts, amount{rsrc.born, it.n})
+		parts = append(parts, amount{rsrc.nodeID, it.n})
 	}
 	return parts, nil
 }
@@ -136,7 +136,7 @@ func ensureResource(tx *command.Tx, p path.Path) (resource, error) {
 		if err != nil {
 			return resource{}, err
 		}
-		above = rsrc.born
+		above = rsrc.nodeID
 	} else if err := tree.CreateParents(tx, p); err != nil {
 		return resource{}, err
 	}
@@ -146,8 +146,8 @@ func ensureResource(tx *command.Tx, p path.Path) (resource, error) {
 	if err := tree.Create(tx, p, tree.Kept); err != nil {
 		return resource{}, err
 	}
-	rsrc := resource{born: tree.Find(tx, p).Born, path: p, above: above}
-	if err := resourcesPerUser.Charge(tx, callerOf(tx), idKey(rsrc.born)); err != nil {
+	rsrc := resource{nodeID: tree.Find(tx, p).NodeID, path: p, above: above}
+	if err := resourcesPerUser.Charge(tx, callerOf(tx), idKey(rsrc.nodeID)); err != nil {
 		return resource{}, err
 	}
 	tx.RecordChanges() // for the audit log: other commands, such as the first move to a tier, also create resources
@@ -171,12 +171,12 @@ func removeResource(tx *command.Tx, req *pb.RemoveResourceRequest) (*pb.RemoveRe
 	}
 	// The counter of /project includes the claims of all projects.
 	if top := tree.Find(tx, tree.Projects); top != nil {
-		if n := usageAt(tx, counterKey{top.Born, rsrc.born, 0}); n > 0 {
+		if n := usageAt(tx, counterKey{top.NodeID, rsrc.nodeID, 0}); n > 0 {
 			return nil, fault.Conflict.New("cannot remove %[2]s: claims still hold %[1]d of its units; release them first", n, p).With("path", string(p))
 		}
 	}
 	for other := range resources.All(tx) {
-		if slices.ContainsFunc(other.parts, func(a amount) bool { return a.resource == rsrc.born }) {
+		if slices.ContainsFunc(other.parts, func(a amount) bool { return a.resource == rsrc.nodeID }) {
 			return nil, fault.Conflict.New("cannot remove %s: it is a part of the resource %s", p, other.path).With("path", string(p))
 		}
 	}
@@ -186,11 +186,11 @@ func removeResource(tx *command.Tx, req *pb.RemoveResourceRequest) (*pb.RemoveRe
 	if err := acl.RemoveKept(tx, p); err != nil {
 		return nil, err
 	}
-	for set := range limitsByResource.Scan(tx, idKey(rsrc.born), nil, false) {
+	for set := range limitsByResource.Scan(tx, idKey(rsrc.nodeID), nil, false) {
 		dropLimits(tx, &set)
 	}
-	resources.Delete(tx.Tx, idKey(rsrc.born))
-	resourcesPerUser.Release(tx, idKey(rsrc.born))
+	resources.Delete(tx.Tx, idKey(rsrc.nodeID))
+	resourcesPerUser.Release(tx, idKey(rsrc.nodeID))
 	decrementCount(tx, resourceCount)
 	return &pb.RemoveResourceResponse{Index: tx.Index}, nil
 }

@@ -65,14 +65,14 @@ func parseBound(name, text string, current bound) (bound, error) {
 
 // projectRef is the id and path of a project whose counters a claim adds to.
 type projectRef struct {
-	born uint64
-	path path.Path
+	nodeID uint64
+	path   path.Path
 }
 
 // projectChain returns project p, which must exist, followed by its ancestors up to /project.
 func projectChain(r kv.Reader, p path.Path) (all []projectRef) {
 	for ; p != path.Root; p = p.Parent() {
-		all = append(all, projectRef{tree.Find(r, p).Born, p})
+		all = append(all, projectRef{tree.Find(r, p).NodeID, p})
 	}
 	return all
 }
@@ -124,12 +124,12 @@ func limitsOn(r kv.Reader, projects []projectRef, principal uint64, counted []am
 		for _, total := range counted {
 			inherited := noBound // the nearest ancestor's default total for subprojects
 			for i, p := range slices.Backward(projects) {
-				set := limitTable.Ref(r, limitKey{p.born, total.resource})
+				set := limitTable.Ref(r, limitKey{p.nodeID, total.resource})
 				if set == nil {
 					set = &emptyLimitSet
 				}
 				applied := appliedLimit{
-					key: counterKey{p.born, total.resource, 0}, name: limitTotal, project: p.path, max: set.total.maxAmount(), each: total.n,
+					key: counterKey{p.nodeID, total.resource, 0}, name: limitTotal, project: p.path, max: set.total.maxAmount(), each: total.n,
 				}
 				if set.total == noBound && inherited != noBound {
 					applied.name, applied.max = limitEachProject, inherited.maxAmount()

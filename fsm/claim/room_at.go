@@ -65,7 +65,7 @@ func (o *Outlook) readReleases(r kv.Reader, l *appliedLimit) (all []plannedRelea
 		if !o.mayRead() {
 			return nil
 		}
-		for c := range claimsByProject.Scan(r, idKey(project.Born), nil, false) {
+		for c := range claimsByProject.Scan(r, idKey(project.NodeID), nil, false) {
 			if !o.mayRead() {
 				return nil
 			}

@@ -6,15 +6,15 @@ import (
 	"acquired/fsm/project"
 )
 
-// Records refer to projects, resources and principals by the unique id of their node (tree.Node.Born). So a
+// Records refer to projects, resources and principals by the unique id of their node (tree.Node.NodeID). So a
 // new node at the same path inherits nothing from a removed one.
 
 // claim reserves amounts of one or more resources for a project.
 type claim struct {
 	id      string
 	project path.Path
-	// born is the id of the project.
-	born uint64
+	// nodeID is the id of the project.
+	nodeID uint64
 	// principal is the id of the claim's holder, or 0 for the project itself. name is the holder's path when
 	// the claim was placed.
 	principal uint64
@@ -30,7 +30,7 @@ type claim struct {
 }
 
 func (c *claim) fields(f kv.Fields) kv.Fields {
-	f = f.Text(&c.id).Path(&c.project).Uint(&c.born, &c.principal).Path(&c.name)
+	f = f.Text(&c.id).Path(&c.project).Uint(&c.nodeID, &c.principal).Path(&c.name)
 	f = kv.List(f, &c.items, MaxItems, (*item).fields)
 	return f.Text(&c.within).Uint(&c.inside).Int(&c.placed, &c.ends).With(c.levels.Fields)
 }
@@ -72,8 +72,8 @@ func (e *expiry) fields(f kv.Fields) kv.Fields { return f.Int(&e.nanos).Text(&e.
 
 // resource is something that projects can claim, such as cores or addresses.
 type resource struct {
-	born uint64
-	path path.Path
+	nodeID uint64
+	path   path.Path
 	// above is the id of the parent resource, or 0.
 	above uint64
 	// parts are other resources that each unit of this one also counts as.
@@ -90,7 +90,7 @@ type resource struct {
 }
 
 func (r *resource) fields(f kv.Fields) kv.Fields {
-	f = f.Uint(&r.born).Path(&r.path).Uint(&r.above)
+	f = f.Uint(&r.nodeID).Path(&r.path).Uint(&r.above)
 	f = kv.List(f, &r.parts, MaxItems, (*amount).fields)
 	f = f.Uint8((*uint8)(&r.sort))
 	f = kv.List(f, &r.ranges, MaxRanges, (*span).fields)
@@ -208,7 +208,7 @@ var (
 		func(c claim) kv.StringKey { return kv.StringKey(c.id) }, 0)
 
 	claimsByProject = kv.NewIndex(&Schema, claims, "claim/claim_by_project",
-		func(c claim, add func(idKey)) { add(idKey(c.born)) })
+		func(c claim, add func(idKey)) { add(idKey(c.nodeID)) })
 
 	claimsByResource = kv.NewIndex(&Schema, claims, "claim/claim_by_resource", func(c claim, add func(idKey)) {
 		for _, it := range c.items {
@@ -236,7 +236,7 @@ var (
 	endedClaimsByID = kv.NewUnique(&Schema, endedClaims, "claim/ended_by_id", func(e endedClaim) kv.StringKey { return kv.StringKey(e.id) })
 
 	resources = kv.NewTable(&Schema, "claim/resource", (*resource).fields,
-		func(r resource) idKey { return idKey(r.born) }, kv.Resident)
+		func(r resource) idKey { return idKey(r.nodeID) }, kv.Resident)
 
 	resourcesByPath = kv.NewUnique(&Schema, resources, "claim/resource_by_path", func(r resource) path.Path { return r.path })
 

@@ -20,7 +20,7 @@ func mayVerify(kv.Reader, *pb.VerifyClaimsRequest) ([]command.Need, error) {
 const maxFindings = 100
 
 // verify is the body of Verify. It streams the claims, and keeps only their totals and units in memory.
-func verify(v *command.Reading, _ *pb.VerifyClaimsRequest) (*pb.VerifyClaimsResponse, error) {
+func verify(v *command.ReadView, _ *pb.VerifyClaimsRequest) (*pb.VerifyClaimsResponse, error) {
 	res := &pb.VerifyClaimsResponse{Index: v.Index}
 	report := func(format string, args ...any) {
 		if len(res.Findings) < maxFindings {
@@ -35,9 +35,9 @@ func verify(v *command.Reading, _ *pb.VerifyClaimsRequest) (*pb.VerifyClaimsResp
 		totals := c.countedAmounts(v)
 		for _, p := range projectChain(v, c.project) {
 			for _, counted := range totals {
-				sums[counterKey{p.born, counted.resource, 0}] += counted.n
+				sums[counterKey{p.nodeID, counted.resource, 0}] += counted.n
 				if c.principal != 0 {
-					sums[counterKey{p.born, counted.resource, c.principal}] += counted.n
+					sums[counterKey{p.nodeID, counted.resource, c.principal}] += counted.n
 				}
 			}
 		}
@@ -84,7 +84,7 @@ func verify(v *command.Reading, _ *pb.VerifyClaimsRequest) (*pb.VerifyClaimsResp
 		units[u.pool] = append(units[u.pool], u.span)
 	}
 	for rsrc := range resources.All(v) {
-		found := rsrc.sort.formatAll(mergeSpans(units[rsrc.born]))
+		found := rsrc.sort.formatAll(mergeSpans(units[rsrc.nodeID]))
 		declared := rsrc.sort.formatAll(rsrc.ranges)
 		if fmt.Sprint(found) != fmt.Sprint(declared) {
 			report("the pool %s has the units %v, but its free, resting and claimed units add up to %v", rsrc.path, declared, found)

@@ -227,7 +227,7 @@ func (d *drive) prepay(tx *command.Tx, payer path.Path, until int64) error {
 	}
 	payee, ok := plan.PaidTo(funds.Asset)
 	if !ok || !plan.HasPrice(funds.Asset) {
-		holder := cmp.Or(payer, funds.Of)
+		holder := cmp.Or(payer, funds.Project)
 		refusal := fault.Conflict.New("tier %s has no price in %s, the asset that %s pays in", d.tier, funds.Asset, holder).With("path", string(holder))
 		return admission.Funds.Refuse(tx, d.project, refusal)
 	}
@@ -253,7 +253,7 @@ func (d *drive) reserveTermFromFunds(tx *command.Tx, funds usage.Funds, payee pa
 	funds, someEndEarlier := funds.ValidUntil(t.until)
 	if someEndEarlier && funds.Available(tx, tx.Time).Cmp(t.held) < 0 {
 		refusal := fault.Insufficient.New("%s has insufficient funds that are valid until %s: only allocations and payers that last for the whole term can prepay it",
-			d.project, calendar.Format(t.until)).With("path", string(funds.Of))
+			d.project, calendar.Format(t.until)).With("path", string(funds.Project))
 		return admission.Funds.Refuse(tx, d.project, refusal)
 	}
 	if tx.Format >= admission.Format {

@@ -12,7 +12,7 @@ import (
 
 // DriveNames lists the children of a directory or drive that are drives which the caller may View, or contain such
 // drives. It returns nil for any other path.
-func DriveNames(v *command.Reading, text string) (names []string) {
+func DriveNames(v *command.ReadView, text string) (names []string) {
 	top, err := path.Parse(text)
 	if err != nil || string(top) != text || !tree.Drives.Covers(top) {
 		return nil

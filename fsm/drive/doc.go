@@ -24,7 +24,7 @@
 //     [Salvage] turns such an object back into a file. A label is the metadata that is stored with the object.
 //   - [command.Restore.KnewAll]: the restored backup is an earlier state of this same cluster, so the two can be
 //     compared. [command.Restore.Knew] asks whether the cluster has seen one log index of the backup.
-//   - Born: the permanent id of a tree node, which survives renames. See [tree.Ref].
+//   - NodeID: the permanent id of a tree node, which survives renames. See [tree.Ref].
 //
 // # Files
 //

@@ -16,7 +16,7 @@ import (
 )
 
 func (w *world) moves() (all []drive.Upload) {
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		for u := range drive.Moves(v) {
 			all = append(all, u)
 		}

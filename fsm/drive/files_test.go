@@ -261,7 +261,7 @@ func TestTierMoves(t *testing.T) {
 	w.want("copy", do(w.rosa, cp(run7+"/f", run7+"/copy")), "")
 	w.want("no such tier", do(w.rosa, tier(run7+"/f", "tape")), fault.NotFound)
 	pending := func() (ids []string) {
-		w.View(func(v *command.Reading) {
+		w.View(func(v *command.ReadView) {
 			for u := range drive.Moves(v) {
 				ids = append(ids, u.ID.String())
 			}
@@ -294,7 +294,7 @@ func TestScrubAndSalvageCommands(t *testing.T) {
 		t.Fatalf("the key of %d parses as %d, %v", object.Number, got, ok)
 	}
 	fsmtest.Must(w.Cluster, drive.Checked, &statev1.ObjectsCheckedRequest{Objects: []*statev1.CheckedObject{{Object: object.Number, Damage: "missing"}}})
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		v.Caller.Operator = true
 		w.want("download", errOf(drive.AccessOf(v).Content(&pb.StatFileRequest{Path: run7 + "/f"})), fault.Conflict, run7+"/f is damaged")
 	})

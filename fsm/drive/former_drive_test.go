@@ -33,7 +33,7 @@ func restoreEntry(id, to string) *pb.FileStep {
 
 func (w *world) mayRosaStillRead(version string) (err error) {
 	id, _ := command.ParseID(version)
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		v.Caller = command.Caller{Principal: "/user/rosa"}
 		err = drive.AccessOf(v).MayStillRead(id, command.ID{})
 	})

@@ -62,7 +62,7 @@ func garbagePage(r kv.Reader, cursor string, limit int) (page []Object, next str
 	return page, "", nil
 }
 
-func listGarbage(v *command.Reading, req *pb.StoreGarbageRequest) (*pb.StoreGarbageResponse, error) {
+func listGarbage(v *command.ReadView, req *pb.StoreGarbageRequest) (*pb.StoreGarbageResponse, error) {
 	stores := bucket.Stores(v)
 	if req.Store != "" {
 		store, err := bucket.FindStore(v, req.Store)

@@ -92,7 +92,7 @@ func (s *share) addRequester(tx *command.Tx) {
 		return
 	}
 	asker := backer{who: tree.RefTo(tx, tx.Caller.Second), since: tx.Time}
-	others := slices.DeleteFunc(slices.Clone(s.askers), func(b backer) bool { return b.who.Born == asker.who.Born })
+	others := slices.DeleteFunc(slices.Clone(s.askers), func(b backer) bool { return b.who.NodeID == asker.who.NodeID })
 	if len(others) == maxBackers {
 		others = others[1:]
 	}
@@ -240,7 +240,7 @@ func refundLink(tx *command.Tx, upload *Upload) {
 }
 
 // CountLinks returns the number of links that have not expired.
-func CountLinks(v *command.Reading) (n uint64) {
+func CountLinks(v *command.ReadView) (n uint64) {
 	for s := range shares.All(v) {
 		if s.isLink() && (s.expires == 0 || v.Time < s.expires) {
 			n++

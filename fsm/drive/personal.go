@@ -24,7 +24,7 @@ const filesKind = "files"
 
 // exportRemoval exports a trash entry that the person created. exportVersion covers the files that they stored.
 func exportRemoval(_ kv.Reader, p *personal.Person, it *item, out *personal.Record) {
-	if it.removal.by.Born == p.ID {
+	if it.removal.by.NodeID == p.ID {
 		out.Text("path", it.removal.path).Time("removed", it.removal.at)
 	}
 }
@@ -56,7 +56,7 @@ func exportVacatedName(_ kv.Reader, _ *personal.Person, vacated *vacatedName, ou
 
 // eraseLockOwner erases the owner name that the WebDAV client supplied.
 func eraseLockOwner(_ *command.Tx, p *personal.Person, l *lock) (keep bool) {
-	if l.by.Born == p.ID {
+	if l.by.NodeID == p.ID {
 		l.owner = ""
 	}
 	return true

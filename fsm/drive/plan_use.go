@@ -6,12 +6,12 @@ import (
 )
 
 // planInUse implements command.Hooks.PlanInUse. It reports whether a prepaid term uses the plan.
-func planInUse(r kv.Reader, _ path.Path, born uint64, plan string) bool {
+func planInUse(r kv.Reader, _ path.Path, nodeID uint64, plan string) bool {
 	if plan != planName {
 		return false
 	}
 	for d := range drives.All(r) {
-		if d.billing.term.plan.Resource == born {
+		if d.billing.term.plan.Resource == nodeID {
 			return true
 		}
 	}

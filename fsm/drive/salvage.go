@@ -384,8 +384,8 @@ func requiredRoles(r kv.Reader, now int64, o command.Operation, p path.Path, eve
 
 // namedSubject identifies the subject of a grant or a denial.
 type namedSubject struct {
-	kind string
-	born uint64
+	kind   string
+	nodeID uint64
 }
 
 // namedByPermissions returns the subjects of the grants and denials of an operation that apply to a path.
@@ -393,7 +393,7 @@ func namedByPermissions(r kv.Reader, now int64, o command.Operation, p path.Path
 	for _, t := range permission.Tables {
 		for rule := range t.Above(r, p) {
 			if rule.Has(now, o) {
-				subjects = append(subjects, namedSubject{t.Kind, rule.Subject.Born})
+				subjects = append(subjects, namedSubject{t.Kind, rule.Subject.NodeID})
 			}
 		}
 	}
@@ -447,7 +447,7 @@ func (a *Access) CheckFolderName(text string) error {
 }
 
 // IsForAdmins reports whether a file is in a drive for salvaged files. It checks no permissions.
-func IsForAdmins(v *command.Reading, file string) bool {
+func IsForAdmins(v *command.ReadView, file string) bool {
 	everything := Access{r: v, now: v.Time, caller: &command.Caller{Principal: command.System}}
 	p, err := everything.locate(file)
 	return err == nil && p.drive.isAdminOnly(v, v.Time)

@@ -24,7 +24,7 @@ func (w *world) approved(asker *fsmtest.Client, wanted proto.Message) []string {
 }
 
 func (w *world) mayGetURL(who path.Path, id string) (err error) {
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		v.Caller = command.Caller{Principal: who}
 		_, err = drive.AccessOf(v).Link(id)
 	})

@@ -17,7 +17,7 @@ import (
 )
 
 // listShares lists the shares of a drive or, without a path, the shares that the caller has received.
-func listShares(v *command.Reading, req *pb.DriveSharesRequest) (*pb.DriveSharesResponse, error) {
+func listShares(v *command.ReadView, req *pb.DriveSharesRequest) (*pb.DriveSharesResponse, error) {
 	limit, after, err := parsePage(req.Limit, req.Cursor)
 	if err != nil {
 		return nil, err
@@ -132,7 +132,7 @@ func (a *Access) recipientFilter(name string, d *drive) (func(*share) bool, erro
 			return false
 		}
 		knowsHolders := knowsPrincipal || tree.ProjectRoles.Covers(n.Path) && mayRead(tree.ProjectOf(n.Path))
-		return slices.Contains(ids, ref.Born) || tree.Roles.Covers(n.Path) && !knowsHolders
+		return slices.Contains(ids, ref.NodeID) || tree.Roles.Covers(n.Path) && !knowsHolders
 	}
 	return func(s *share) bool {
 		if s.isLink() {
@@ -150,8 +150,8 @@ func (a *Access) recipientFilter(name string, d *drive) (func(*share) bool, erro
 func (a *Access) sharedWithCaller(limit int, after, only command.ID) *pb.DriveSharesResponse {
 	var found []share
 	if only == none {
-		for _, born := range a.recipientIDs() {
-			found = append(found, firstN(sharesByRecipient.Scan(a.r, kv.Uint64Key(born), after, false), limit+1)...)
+		for _, nodeID := range a.recipientIDs() {
+			found = append(found, firstN(sharesByRecipient.Scan(a.r, kv.Uint64Key(nodeID), after, false), limit+1)...)
 		}
 	} else if s, ok := shares.Get(a.r, only); ok && a.isRecipient(&s) {
 		found = []share{s}

@@ -24,7 +24,7 @@ func (s *share) noteMembers(tx *command.Tx, d *drive) {
 	for _, ref := range s.with {
 		isPrincipal := identity.IsPrincipal(ref.Find(tx))
 		if isPrincipal && slices.Contains(identity.HeldRoles(tx, ref.Path, tx.Time), role.Path) {
-			s.members = append(s.members, ref.Born)
+			s.members = append(s.members, ref.NodeID)
 			s.memberRole = role
 		}
 	}
@@ -32,7 +32,7 @@ func (s *share) noteMembers(tx *command.Tx, d *drive) {
 
 // isFormerMember reports whether a recipient was a member when the share was created, and is none now.
 func (s *share) isFormerMember(r kv.Reader, now int64, recipient tree.Ref) bool {
-	if !slices.Contains(s.members, recipient.Born) {
+	if !slices.Contains(s.members, recipient.NodeID) {
 		return false
 	}
 	principal, role := recipient.Find(r), s.memberRole.Find(r)

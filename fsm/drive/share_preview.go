@@ -12,7 +12,7 @@ import (
 
 // endingShares implements command.Hooks.AfterAccessLoss. It describes the shares and links of a drive that would
 // stop granting a permission, because all their backers lose it.
-func endingShares(v *command.Reading, after kv.Reader, p path.Path) (sentences []string) {
+func endingShares(v *command.ReadView, after kv.Reader, p path.Path) (sentences []string) {
 	if !tree.Drives.Covers(p) {
 		return nil
 	}

@@ -41,7 +41,7 @@ func (e *edit) addProjects(s *share, d *drive, projects []path.Path) error {
 				With("path", string(d.path)).With("operation", command.Admin.String())
 		}
 		members := memberRoleOf(e.tx, project)
-		if members.Born == 0 {
+		if members.NodeID == 0 {
 			return command.NotFound(project)
 		}
 		if !slices.Contains(s.with, members) {

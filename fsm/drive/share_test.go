@@ -26,13 +26,13 @@ func (w *world) link(c *fsmtest.Client, req *pb.CreateShareRequest) (l drive.Lin
 	w.t.Helper()
 	req.Link = true
 	id, _ := command.ParseID(fsmtest.Must(c, drive.Share, req).Id)
-	w.View(func(v *command.Reading) { l, _ = drive.FindLink(v, id) })
+	w.View(func(v *command.ReadView) { l, _ = drive.FindLink(v, id) })
 	return l
 }
 
 // open returns the version that the holder of a link gets.
 func (w *world) open(l drive.Link, below string) (version string, err error) {
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		var access *drive.Access
 		var c drive.Content
 		if access, err = drive.AccessByLink(v, v.Time, l); err == nil {
@@ -174,7 +174,7 @@ func TestPublishIsAPermission(t *testing.T) {
 	w.want("Rosa", errOf(fsmtest.Do(w.rosa, drive.Share, &pb.CreateShareRequest{Path: run7, Link: true})), fault.Denied, "Publish")
 	equal(t, "who can", must(fsmtest.Ask(w.Operator, acl.WhoCan, &pb.WhoCanRequest{Operation: "Publish", Path: run7})).Principals, []string{"/user/mia"})
 	l := w.link(w.mia, &pb.CreateShareRequest{Path: run7})
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		v.Caller.Principal = "/user/rosa"
 		w.want("Rosa asks for the URL", errOf(drive.AccessOf(v).Link(l.Root())), fault.Denied)
 	})

@@ -203,7 +203,7 @@ func (e *edit) begin(req *pb.NewUpload, key string) (*pb.BegunUpload, error) {
 	if len(sum) > 0 {
 		upload.SHA256, identity = sum, string(sum)
 	}
-	authorAndSize := kv.AppendUint(kv.AppendUint(nil, upload.by.Born), upload.Size)
+	authorAndSize := kv.AppendUint(kv.AppendUint(nil, upload.by.NodeID), upload.Size)
 	upload.key = cmp.Or(key, uploadKey(upload.drive.String(), string(upload.by.Path), string(authorAndSize), req.Path, identity))
 	if earlier, ok := uploadsByKey.Find(e.tx, kv.StringKey(upload.key)); ok {
 		upload = earlier

@@ -31,7 +31,7 @@ func (v verifier) compare(what string, recorded, counted tally) {
 	}
 }
 
-func verify(r *command.Reading, req *pb.DrivePathRequest) (*pb.VerifyDriveResponse, error) {
+func verify(r *command.ReadView, req *pb.DrivePathRequest) (*pb.VerifyDriveResponse, error) {
 	d, err := findDrive(r, req.Path)
 	if err != nil {
 		return nil, err

@@ -203,7 +203,7 @@ func (w *world) pass(nanos int64) {
 	w.Wait(nanos)
 	for due := true; due; {
 		fsmtest.Must(w.Cluster, system.Tick, &statev1.TickRequest{})
-		w.View(func(v *command.Reading) {
+		w.View(func(v *command.ReadView) {
 			at, ok := drive.Due(v, v.Time)
 			due = ok && at <= v.Time+1
 		})
@@ -213,7 +213,7 @@ func (w *world) pass(nanos int64) {
 // sweep reports all garbage that is due as deleted, and returns it.
 func (w *world) sweep() (all []drive.Garbage) {
 	req := &statev1.ObjectsSweptRequest{}
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		for g := range drive.DueGarbage(v, v.Time) {
 			all, req.Objects = append(all, g), append(req.Objects, &statev1.SweptObject{DueUnixNanos: g.Due, Object: g.Object})
 		}
@@ -223,7 +223,7 @@ func (w *world) sweep() (all []drive.Garbage) {
 }
 
 func (w *world) objects() (all []drive.Object) {
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		for o := range drive.Objects(v, 0) {
 			all = append(all, o)
 		}

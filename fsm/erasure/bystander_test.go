@@ -142,7 +142,7 @@ func (o *office) closeMonth() {
 
 func (c *centre) dump() map[string]string {
 	rows := make(map[string]string)
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		for key, value := range v.Dump() {
 			rows[string(key)] = string(value)
 		}

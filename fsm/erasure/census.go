@@ -16,7 +16,7 @@ import (
 )
 
 // This file collects all names that a person has had, and finds out which of them could also mean another user.
-// Paths can be renamed and reused, so users are identified by Born, the unique id of their node. A tenure is a
+// Paths can be renamed and reused, so users are identified by NodeID, the unique id of their node. A tenure is a
 // period in which one user had a path, and an alias, such as person-4711, replaces an erased user's names.
 
 // census lists every present and former user, once for each path below /user that the user has had.
@@ -42,7 +42,7 @@ func readCensus(tx *command.Tx) *census {
 	inHistory := make(map[tree.Ref]bool)
 	for n, version := range tree.FormerNodes(tx.Tx, string(tree.Users)+"/") {
 		if identity.IsPrincipal(n) {
-			ref := tree.Ref{Path: n.Path, Born: n.Born}
+			ref := tree.Ref{Path: n.Path, NodeID: n.NodeID}
 			c.holders = append(c.holders, holder{Ref: ref, version: version, until: version.Until.Time})
 			inHistory[ref] = true
 		}
@@ -56,7 +56,7 @@ func readCensus(tx *command.Tx) *census {
 	}
 	for n := range tree.Subtree(tx, tree.Users, "") {
 		if identity.IsPrincipal(n) {
-			c.holders = append(c.holders, holder{Ref: tree.Ref{Path: n.Path, Born: n.Born}, isPresent: true})
+			c.holders = append(c.holders, holder{Ref: tree.Ref{Path: n.Path, NodeID: n.NodeID}, isPresent: true})
 		}
 	}
 	return c
@@ -81,7 +81,7 @@ func (c *census) identify(id uint64) (*personal.Person, error) {
 	if n := nodeOf(c.tx, p); n != nil {
 		p.AddLogin(identity.UnixName(c.tx, n.Path))
 	}
-	for _, text := range tree.ContactTexts(c.tx, tree.Ref{Path: p.Path(), Born: id}) {
+	for _, text := range tree.ContactTexts(c.tx, tree.Ref{Path: p.Path(), NodeID: id}) {
 		p.AddAnnotation(text.Tag, text.Text)
 	}
 	for _, hook := range hooks() {
@@ -93,16 +93,16 @@ func (c *census) identify(id uint64) (*personal.Person, error) {
 	// Mark the names that other users have or had as shared, so that the erasure leaves those users' data alone.
 	words := p.Words()
 	for _, h := range c.holders {
-		if h.Born != id {
+		if h.NodeID != id {
 			noteShared(c.tx, p, words, h.Ref)
 		}
 	}
 	for _, login := range p.Logins {
-		if other := identity.ByUnixName(c.tx, login); other != "" && tree.RefTo(c.tx, other).Born != id {
+		if other := identity.ByUnixName(c.tx, login); other != "" && tree.RefTo(c.tx, other).NodeID != id {
 			share(p, login)
 		}
 		for period := range tenure.OfName(c.tx, login) {
-			if period.Name != "" && period.Holder.Born != 0 && period.Holder.Born != id {
+			if period.Name != "" && period.Holder.NodeID != 0 && period.Holder.NodeID != id {
 				share(p, login)
 			}
 		}
@@ -113,7 +113,7 @@ func (c *census) identify(id uint64) (*personal.Person, error) {
 // aliasFor returns a name that no other user has had.
 func (c *census) aliasFor(id uint64) string {
 	alias := plainAlias(id)
-	for slices.ContainsFunc(c.holders, func(h holder) bool { return h.Born != id && h.Path.Base() == alias }) {
+	for slices.ContainsFunc(c.holders, func(h holder) bool { return h.NodeID != id && h.Path.Base() == alias }) {
 		alias += "~"
 	}
 	return alias
@@ -122,7 +122,7 @@ func (c *census) aliasFor(id uint64) string {
 // tenuresOf returns the periods in which a user had each path, ordered by their end.
 func (c *census) tenuresOf(id uint64) (tenures []personal.Tenure) {
 	for _, h := range c.holders {
-		if h.Born == id {
+		if h.NodeID == id {
 			tenures = append(tenures, c.tenureOf(h))
 		}
 	}
@@ -130,7 +130,7 @@ func (c *census) tenuresOf(id uint64) (tenures []personal.Tenure) {
 		return nil
 	}
 	// Renames from before the history have no times.
-	for _, at := range (tree.Ref{Path: tenures[0].Path, Born: id}).Paths(c.tx) {
+	for _, at := range (tree.Ref{Path: tenures[0].Path, NodeID: id}).Paths(c.tx) {
 		if !slices.ContainsFunc(tenures, func(t personal.Tenure) bool { return t.Path == at }) {
 			tenures = append(tenures, personal.Tenure{Path: at})
 		}
@@ -143,7 +143,7 @@ func (c *census) tenuresOf(id uint64) (tenures []personal.Tenure) {
 
 func (c *census) tenureOf(h holder) personal.Tenure {
 	t := personal.Tenure{Path: h.Path, From: h.since, Until: h.until, UntilIndex: h.untilIndex}
-	t.FromIndex = max(h.sinceIndex, tree.IndexOfBirth(h.Born))
+	t.FromIndex = max(h.sinceIndex, tree.IndexOfBirth(h.NodeID))
 	var since kv.Moment
 	switch {
 	case h.isPresent:
@@ -188,8 +188,8 @@ func share(p *personal.Person, name string) {
 // node alone. This includes nodes that were created after the erasure began.
 func noteSuccessors(tx *command.Tx, p *personal.Person) {
 	note := func(n *tree.Node) {
-		if n != nil && n.Born != p.ID {
-			noteShared(tx, p, p.Words(), tree.Ref{Path: n.Path, Born: n.Born})
+		if n != nil && n.NodeID != p.ID {
+			noteShared(tx, p, p.Words(), tree.Ref{Path: n.Path, NodeID: n.NodeID})
 		}
 	}
 	for _, at := range p.Paths() {

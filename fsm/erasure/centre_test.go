@@ -132,7 +132,7 @@ func (c *centre) newID() string {
 }
 
 func (c *centre) idAt(p string) (id uint64) {
-	c.View(func(v *command.Reading) { id = tree.RefTo(v, path.Path(p)).Born })
+	c.View(func(v *command.ReadView) { id = tree.RefTo(v, path.Path(p)).NodeID })
 	return id
 }
 
@@ -261,7 +261,7 @@ func (c *centre) logInToWiki(u *user) {
 	grant := &statev1.StartGrantRequest{
 		Id: c.newID(), Principal: u.path(), Born: u.id, ClientBorn: c.idAt(wiki), Scopes: []string{"openid"}, ExpiresUnixNanos: c.now() + calendar.Day,
 	}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		client, _ := identity.RegisteredClient(v, wiki)
 		grant.ClientGeneration = client.Generation
 		grant.Epoch = identity.CredentialEpoch(v, path.Path(u.path()), u.id)

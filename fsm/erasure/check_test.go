@@ -36,7 +36,7 @@ func aliasOf(id uint64) string { return fmt.Sprint("person-", id) }
 func (c *centre) tick() { fsmtest.Must(c.Cluster, system.Tick, &statev1.TickRequest{}) }
 
 func (c *centre) isErasing() (running bool) {
-	c.View(func(v *command.Reading) { _, running = erasure.Due(v, v.Time) })
+	c.View(func(v *command.ReadView) { _, running = erasure.Due(v, v.Time) })
 	return running
 }
 
@@ -69,7 +69,7 @@ func (c *centre) export(id uint64) (lines []string) {
 
 // rowsWith returns the rows of all tables and indexes whose raw key or value has a text, in any letter case.
 func (c *centre) rowsWith(text string) (rows []string) {
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		for key, value := range v.Dump() {
 			if bytes.Contains(bytes.ToLower(slices.Concat(key, value)), []byte(text)) {
 				table, rest, _ := bytes.Cut(key, []byte{0})
@@ -94,7 +94,7 @@ func isSigned(table string) bool { return table == "ledger/document" || table ==
 // verify returns the findings of all verifiers. That of the ledger checks the audit log too.
 func (c *centre) verify() (findings []string) {
 	note := func(finding string) { findings = append(findings, finding) }
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		books, err := ledger.Verify(v, func(*pb.VerifyResponse) error { return nil })
 		findings = books.GetFindings()
 		for _, err := range []error{err, userlimit.Verify(v), fsm.VerifyIndexes(v.View, func() error { return nil }, note)} {

@@ -137,10 +137,10 @@ func begin(tx *command.Tx, p *personal.Person) {
 
 // nodeOf returns the person's node in the tree, or nil if the person was removed.
 func nodeOf(r kv.Reader, p *personal.Person) *tree.Node {
-	return tree.Ref{Path: p.Path(), Born: p.ID}.Find(r)
+	return tree.Ref{Path: p.Path(), NodeID: p.ID}.Find(r)
 }
 
-func list(v *command.Reading, req *pb.ErasuresRequest) (*pb.ErasuresResponse, error) {
+func list(v *command.ReadView, req *pb.ErasuresRequest) (*pb.ErasuresResponse, error) {
 	limit, err := command.Lines(req.Limit)
 	if err != nil {
 		return nil, err

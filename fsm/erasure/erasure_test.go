@@ -139,7 +139,7 @@ func problemsWithSuccessor(t *testing.T) (problems []string) {
 	c.Remove(path.Path(u.path()))
 	c.Leaf(path.Path(u.path()))
 	c.erase(u.id)
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		for row := range kv.HistorySchema.Tables()[0].Rows(v, "") {
 			if kv.CauseIn(row.Record).By == path.Path(u.path()) {
 				problems = append(problems, "the history has a change by her login")
@@ -246,12 +246,12 @@ func TestASuccessorInheritsNothing(t *testing.T) {
 	if exported := strings.Join(c.export(successor.id), "\n"); !strings.Contains(exported, `user_name="qzyxw~`) {
 		t.Errorf("the successor must get another name in applications:\n%s", exported)
 	}
-	c.View(func(v *command.Reading) {
-		if identity.Standing(v, &certificate, v.Time) == nil {
+	c.View(func(v *command.ReadView) {
+		if identity.CheckCredential(v, &certificate, v.Time) == nil {
 			t.Error("her certificate still works")
 		}
 		certificate.Issued = v.Time - 60*calendar.Second
-		if err := identity.Standing(v, &certificate, v.Time); err != nil {
+		if err := identity.CheckCredential(v, &certificate, v.Time); err != nil {
 			t.Errorf("a new, backdated certificate: %v", err)
 		}
 	})

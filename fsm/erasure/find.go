@@ -15,7 +15,7 @@ import (
 // maxCandidates is how many users the refusal of an ambiguous name lists.
 const maxCandidates = 20
 
-// find resolves a name to a user's id (Born). The name is either an alias such as person-4711, which contains the
+// find resolves a name to a user's id (NodeID). The name is either an alias such as person-4711, which contains the
 // id, or a name that exactly one present or former user has had.
 func (c *census) find(name string) (id uint64, err error) {
 	if digits, ok := strings.CutPrefix(name, personal.AliasPrefix); ok {
@@ -31,7 +31,7 @@ func (c *census) find(name string) (id uint64, err error) {
 	case 0:
 		return 0, fault.NotFound.New("no present or former user has the login, address or name %s", fault.Quote(name))
 	case 1:
-		return found[0].Born, nil
+		return found[0].NodeID, nil
 	}
 	var candidates []string
 	for _, h := range found[:min(len(found), maxCandidates)] {
@@ -43,7 +43,7 @@ func (c *census) find(name string) (id uint64, err error) {
 // usersWith returns each matching user once, present ones first.
 func (c *census) usersWith(name string, matches func(holder, string) bool) (found []holder) {
 	for _, h := range slices.Backward(c.holders) {
-		isListed := func(other holder) bool { return other.Born == h.Born }
+		isListed := func(other holder) bool { return other.NodeID == h.NodeID }
 		if matches(h, name) && !slices.ContainsFunc(found, isListed) {
 			found = append(found, h)
 		}
@@ -80,5 +80,5 @@ func (c *census) describe(h holder) string {
 			details += ", " + fault.Quote(text.Text)
 		}
 	}
-	return plainAlias(h.Born) + " (" + details + ")"
+	return plainAlias(h.NodeID) + " (" + details + ")"
 }

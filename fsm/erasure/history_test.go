@@ -42,11 +42,11 @@ func standings(r kv.Reader) map[uint64]standing {
 		for _, applied := range identity.Applied(r, n.Path) {
 			s.Roles = append(s.Roles, applied.Role)
 		}
-		all[n.Born] = s
+		all[n.NodeID] = s
 	}
 	for _, role := range roles {
 		for at := range identity.AppliedTo(r, role) {
-			id := tree.RefTo(r, at).Born
+			id := tree.RefTo(r, at).NodeID
 			s := all[id]
 			s.IndexedRoles = append(s.IndexedRoles, role)
 			all[id] = s
@@ -104,7 +104,7 @@ func (l *timeline) step() {
 	default:
 		l.Apply(l.randomCommand())
 	}
-	l.View(func(v *command.Reading) { l.seen[v.Time] = standings(v) })
+	l.View(func(v *command.ReadView) { l.seen[v.Time] = standings(v) })
 	for id := range l.seen[l.now()] {
 		if l.erased[id] {
 			l.t.Fatalf("%s is back", aliasOf(id))
@@ -117,7 +117,7 @@ func (l *timeline) step() {
 
 func (l *timeline) checkPast() {
 	l.finishErasures()
-	l.View(func(v *command.Reading) {
+	l.View(func(v *command.ReadView) {
 		for at, want := range l.seen {
 			for id, s := range want {
 				if l.erased[id] {

@@ -28,7 +28,7 @@ const (
 
 // search is one page of an export or a preview.
 type search struct {
-	v *command.Reading
+	v *command.ReadView
 	*catalog
 	*matcher
 	from cursor
@@ -36,7 +36,7 @@ type search struct {
 	workLimit int64
 }
 
-func newSearch(v *command.Reading, user, cursorText string) (*search, error) {
+func newSearch(v *command.ReadView, user, cursorText string) (*search, error) {
 	from, err := parseCursor(cursorText)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (s *search) subject() *pb.DataSubject {
 	return subject
 }
 
-func export(v *command.Reading, req *pb.ExportPersonRequest) (*pb.ExportPersonResponse, error) {
+func export(v *command.ReadView, req *pb.ExportPersonRequest) (*pb.ExportPersonResponse, error) {
 	s, err := newSearch(v, req.User, req.Cursor)
 	if err != nil {
 		return nil, err
@@ -138,7 +138,7 @@ func describeAsAudited(r kv.Reader, row kv.Row) (records []personal.Record) {
 }
 
 // preview runs the erasure on a copy of the state.
-func preview(v *command.Reading, req *pb.PreviewErasureRequest) (*pb.PreviewErasureResponse, error) {
+func preview(v *command.ReadView, req *pb.PreviewErasureRequest) (*pb.PreviewErasureResponse, error) {
 	s, err := newSearch(v, req.User, req.Cursor)
 	if err != nil {
 		return nil, err

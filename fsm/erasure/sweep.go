@@ -126,7 +126,7 @@ func (s *step) movePast(p *personal.Person) {
 	tables := slices.DeleteFunc(slices.Clone(s.tables), func(t kv.AnyTable) bool { return !t.KeepsHistory() })
 	for _, at := range p.Paths() {
 		for n, version := range tree.FormerNodes(tx, string(keyOf(at))) {
-			if n.Born != p.ID {
+			if n.NodeID != p.ID {
 				continue
 			}
 			since := version.Since(tx)

@@ -129,7 +129,7 @@ func (m *Machine) Entries() iter.Seq2[uint64, []byte] {
 }
 
 // View shows the newest state to do.
-func (m *Machine) View(do func(*command.Reading)) {
+func (m *Machine) View(do func(*command.ReadView)) {
 	view := m.machine.View(command.Caller{})
 	defer view.Close()
 	do(view)

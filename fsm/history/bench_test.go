@@ -185,7 +185,7 @@ func cpuTime() time.Duration {
 }
 
 // measure reports the CPU time of the whole process, and the rows of the last answer.
-func (c *centre) measure(name string, ask func(v *command.Reading, i int) (rows int, err error)) {
+func (c *centre) measure(name string, ask func(v *command.ReadView, i int) (rows int, err error)) {
 	c.b.Run(name, func(b *testing.B) {
 		v := c.View(benchOperator)
 		defer v.Close()
@@ -202,7 +202,7 @@ func (c *centre) measure(name string, ask func(v *command.Reading, i int) (rows 
 	})
 }
 
-func whoCould(v *command.Reading, dataset string, period *pb.HistoryPeriod) (rows int, err error) {
+func whoCould(v *command.ReadView, dataset string, period *pb.HistoryPeriod) (rows int, err error) {
 	for req := (&pb.PastWhoCanRequest{Operation: "Read", Path: dataset, Period: period, Limit: 50_000}); ; {
 		res, err := fsm.Ask(v, history.WhoCan, req)
 		if rows += len(res.GetPrincipals()); res.GetCursor() == "" {
@@ -222,19 +222,19 @@ func BenchmarkHistory(b *testing.B) {
 	question := func(i int) *pb.PastCheckRequest {
 		return &pb.PastCheckRequest{Principal: benchUser(i * 7919 % *benchUsers), Operation: "Read", Path: dataset(i), Period: day}
 	}
-	c.measure("check", func(v *command.Reading, i int) (int, error) {
+	c.measure("check", func(v *command.ReadView, i int) (int, error) {
 		_, err := fsm.Ask(v, history.Check, question(i))
 		return 1, err
 	})
-	c.measure("explain", func(v *command.Reading, i int) (int, error) {
+	c.measure("explain", func(v *command.ReadView, i int) (int, error) {
 		_, err := fsm.Ask(v, history.Explain, question(i))
 		return 1, err
 	})
-	c.measure("who-can", func(v *command.Reading, i int) (int, error) { return whoCould(v, dataset(i), day) })
-	c.measure("who-can-everybody", func(v *command.Reading, _ int) (int, error) { return whoCould(v, "/data/public", day) })
-	c.measure("who-can-everybody-by-own-grant", func(v *command.Reading, _ int) (int, error) { return whoCould(v, "/data/staff", day) })
-	c.measure("who-can-half-a-year", func(v *command.Reading, i int) (int, error) { return whoCould(v, dataset(i), halfYear) })
-	c.measure("review", func(v *command.Reading, i int) (int, error) {
+	c.measure("who-can", func(v *command.ReadView, i int) (int, error) { return whoCould(v, dataset(i), day) })
+	c.measure("who-can-everybody", func(v *command.ReadView, _ int) (int, error) { return whoCould(v, "/data/public", day) })
+	c.measure("who-can-everybody-by-own-grant", func(v *command.ReadView, _ int) (int, error) { return whoCould(v, "/data/staff", day) })
+	c.measure("who-can-half-a-year", func(v *command.ReadView, i int) (int, error) { return whoCould(v, dataset(i), halfYear) })
+	c.measure("review", func(v *command.ReadView, i int) (int, error) {
 		res, err := fsm.Ask(v, history.Review, &pb.AccessReviewRequest{Path: dataset(i), Period: at(march), Limit: 50_000})
 		return len(res.GetRows()), err
 	})

@@ -14,7 +14,7 @@ import (
 
 // This file answers whether one principal could perform an operation on a path during a past period, and why. The
 // period is split into segments in which the answer (the verdict) stays the same. Paths can be reused, so
-// principals are identified by born, the unique id of their node.
+// principals are identified by nodeID, the unique id of their node.
 
 // Check and Explain are the queries about one principal and one path. Like all history questions, they authorize
 // the caller in their bodies, because Audit on either the root or the path is sufficient.
@@ -34,11 +34,11 @@ type check struct {
 
 // verdict is zero while the principal did not exist.
 type verdict struct {
-	born                                   uint64
+	nodeID                                 uint64
 	pathExists, allowed, visible, disabled bool
 }
 
-func runCheck(v *command.Reading, req *pb.PastCheckRequest) (c *check, err error) {
+func runCheck(v *command.ReadView, req *pb.PastCheckRequest) (c *check, err error) {
 	c = new(check)
 	if c.principal, err = parseHolder(v, req.Principal); err != nil {
 		return nil, err
@@ -70,10 +70,10 @@ func runCheck(v *command.Reading, req *pb.PastCheckRequest) (c *check, err error
 
 func (c *check) verdictAt(v *kv.PastView, now int64) verdict {
 	holder := c.subject.find(v)
-	if holder == nil || !c.knows(tree.Ref{Path: holder.Path, Born: holder.Born}) {
+	if holder == nil || !c.knows(tree.Ref{Path: holder.Path, NodeID: holder.NodeID}) {
 		return verdict{}
 	}
-	result := verdict{born: holder.Born, pathExists: c.findAudited(v, c.path) != nil, disabled: identity.Disabled(v, holder.Path)}
+	result := verdict{nodeID: holder.NodeID, pathExists: c.findAudited(v, c.path) != nil, disabled: identity.Disabled(v, holder.Path)}
 	if result.pathExists {
 		result.allowed, result.visible = acl.CheckAt(v, now, holder, c.operation, c.path)
 	}
@@ -84,7 +84,7 @@ func (c *check) verdictAt(v *kv.PastView, now int64) verdict {
 // principal that has the requested path today.
 func (c *check) formerHolders(verdicts []segment[verdict]) (names []string) {
 	for _, s := range verdicts {
-		name := c.nameNow(tree.Ref{Path: c.principal, Born: s.value.born})
+		name := c.nameNow(tree.Ref{Path: c.principal, NodeID: s.value.nodeID})
 		if name != "" && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
@@ -92,7 +92,7 @@ func (c *check) formerHolders(verdicts []segment[verdict]) (names []string) {
 	return names
 }
 
-func answerCheck(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastCheckResponse, error) {
+func answerCheck(v *command.ReadView, req *pb.PastCheckRequest) (*pb.PastCheckResponse, error) {
 	c, err := runCheck(v, req)
 	if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func answerCheck(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastCheckRes
 	return res, nil
 }
 
-func answerExplain(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastExplainResponse, error) {
+func answerExplain(v *command.ReadView, req *pb.PastCheckRequest) (*pb.PastExplainResponse, error) {
 	c, err := runCheck(v, req)
 	if err != nil {
 		return nil, err

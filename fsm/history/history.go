@@ -181,7 +181,7 @@ func (h *head) addGap(g gap) {
 	h.gaps = append(slices.Clone(h.gaps), g)
 }
 
-func status(v *command.Reading, _ *pb.HistoryStatusRequest) (*pb.HistoryStatus, error) {
+func status(v *command.ReadView, _ *pb.HistoryStatusRequest) (*pb.HistoryStatus, error) {
 	h, ok := heads.Get(v, theHead)
 	if !ok {
 		return &pb.HistoryStatus{}, nil

@@ -122,7 +122,7 @@ func TestOldHistoryIsRefusedAndPrunedInSteps(t *testing.T) {
 	fsmtest.Must(l.Operator, history.SetRetention, &pb.SetHistoryRetentionRequest{Days: 2})
 	l.refused("/data/sky", at(old), l.Operator, fault.Conflict, "too early")
 	oldest := func() (m kv.Moment, due bool) {
-		l.View(func(v *command.Reading) {
+		l.View(func(v *command.ReadView) {
 			m = kv.OldestChange(v)
 			_, due = history.Due(v, v.Time)
 		})
@@ -329,8 +329,8 @@ func TestMembersAndReviewOfAProject(t *testing.T) {
 	fsmtest.Must(mia, project.AddMember, &pb.AddMemberRequest{Project: "/project/physics", Principal: "/user/bo"})
 	added := l.now()
 	var bo tree.Ref
-	l.View(func(v *command.Reading) { bo = tree.RefTo(v, "/user/bo") })
-	fsmtest.Must(l.Cluster, identity.NoteLogin, &statev1.NoteLoginRequest{Principal: string(bo.Path), Born: bo.Born})
+	l.View(func(v *command.ReadView) { bo = tree.RefTo(v, "/user/bo") })
+	fsmtest.Must(l.Cluster, identity.NoteLogin, &statev1.NoteLoginRequest{Principal: string(bo.Path), Born: bo.NodeID})
 	loggedIn := l.now()
 	fsmtest.Must(mia, project.RemoveMember, &pb.RemoveMemberRequest{Project: "/project/physics", Principal: "/user/bo"})
 	removed := l.now()

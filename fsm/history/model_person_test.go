@@ -18,10 +18,10 @@ type roster map[string]uint64
 
 func (m *model) roster() roster {
 	users := make(roster)
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		for n := range tree.Subtree(v, tree.Users, "") {
 			if identity.IsPrincipal(n) {
-				users[string(n.Path)] = n.Born
+				users[string(n.Path)] = n.NodeID
 			}
 		}
 	})
@@ -29,8 +29,8 @@ func (m *model) roster() roster {
 }
 
 func (r roster) pathOf(id uint64) string {
-	for p, born := range r {
-		if born == id {
+	for p, nodeID := range r {
+		if nodeID == id {
 			return p
 		}
 	}

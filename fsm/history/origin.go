@@ -13,7 +13,7 @@ import (
 
 // This file finds the origin of a past role or access clause: when it was written, by whom, and with which command.
 // A moment is a position in the history. A rename stores a node's records under a new path, so each search
-// continues at the former path when it reaches a rename. Born is the unique id of a node.
+// continues at the former path when it reaches a rename. NodeID is the unique id of a node.
 
 // originAt describes the change that was made at a moment. The zero moment means before the history began.
 func (q *question) originAt(m kv.Moment) *pb.ChangeOrigin {
@@ -50,7 +50,7 @@ func (q *question) formerPath(v *kv.PastView, p path.Path, m kv.Moment) (*kv.Pas
 	}
 	before := q.present.Past(m.Previous(), m.Previous()).At(m.Previous())
 	for _, former := range paths {
-		if former != p && tree.RefTo(before, former).Born == ref.Born {
+		if former != p && tree.RefTo(before, former).NodeID == ref.NodeID {
 			return before, former
 		}
 	}

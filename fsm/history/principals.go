@@ -17,7 +17,7 @@ import (
 
 // This file has the helpers for queries that list the principals of a past period: paging, finding candidates, and
 // reading their roles. A segment is a part of the period in which a value stayed the same. The "ever" reader shows
-// every record that existed at any time in the period, and born is the unique id of a node.
+// every record that existed at any time in the period, and nodeID is the unique id of a node.
 
 // Page size limits. maxPage is higher than for other queries, because each page writes an audit line.
 const (
@@ -35,7 +35,7 @@ type page struct {
 	started bool
 }
 
-func newPage(v *command.Reading, limit uint32) (*page, error) {
+func newPage(v *command.ReadView, limit uint32) (*page, error) {
 	if limit > maxPage {
 		return nil, fault.Invalid.New("invalid limit %d: the page size must be 1 to %d (the default is %d)", limit, maxPage, defaultPage)
 	}
@@ -128,7 +128,7 @@ func (c *candidates) after(under, after path.Path) iter.Seq[path.Path] {
 
 // person identifies the principal at a path at some time. It is zero while the path had no principal.
 type person struct {
-	born     uint64
+	nodeID   uint64
 	disabled bool
 }
 
@@ -147,7 +147,7 @@ func (q *question) holdings(p path.Path, withRoles bool) []segment[holding] {
 		if n == nil {
 			return holding{}
 		}
-		h := holding{person: person{n.Born, identity.Disabled(v, p)}, closure: identity.Held(v, n, now)}
+		h := holding{person: person{n.NodeID, identity.Disabled(v, p)}, closure: identity.Held(v, n, now)}
 		if withRoles {
 			h.roles = heldRoles(v, p, now)
 		}
@@ -162,7 +162,7 @@ func (q *question) persons(p path.Path) []segment[person] {
 		if n == nil {
 			return person{}
 		}
-		return person{n.Born, identity.Disabled(v, p)}
+		return person{n.NodeID, identity.Disabled(v, p)}
 	})
 }
 

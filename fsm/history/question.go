@@ -20,7 +20,7 @@ import (
 
 // A question is a query about permissions at a past instant or in a past period. This file has the code that all
 // questions share: authorizing and auditing them, checking that the history covers the period, and hiding names
-// from the caller. Paths can be reused, so nodes are identified by Born, their unique id.
+// from the caller. Paths can be reused, so nodes are identified by NodeID, their unique id.
 
 // RecordRead authorizes and audits a question. A node answers one only after this has succeeded.
 var RecordRead = command.Since(format, command.Audited(
@@ -161,7 +161,7 @@ func (p period) describe() *pb.HistoryPeriod {
 
 // question is an authorized look at a period of the past.
 type question struct {
-	present *command.Reading
+	present *command.ReadView
 	period
 	past  *kv.Past
 	first kv.Moment
@@ -177,7 +177,7 @@ type question struct {
 }
 
 // newQuestion authorizes a question about a path.
-func newQuestion(v *command.Reading, about path.Path, asked *pb.HistoryPeriod) (*question, error) {
+func newQuestion(v *command.ReadView, about path.Path, asked *pb.HistoryPeriod) (*question, error) {
 	seesAll, err := authorize(v, &v.Caller, v.Time, about)
 	if err != nil {
 		return nil, err
@@ -205,7 +205,7 @@ func (q *question) findAudited(then kv.Reader, p path.Path) *tree.Node {
 	if n == nil || q.seesAll {
 		return n
 	}
-	if today := (tree.Ref{Path: p, Born: n.Born}).Find(q.present); today != nil && q.mayAudit(today.Path) {
+	if today := (tree.Ref{Path: p, NodeID: n.NodeID}).Find(q.present); today != nil && q.mayAudit(today.Path) {
 		return n
 	}
 	q.incomplete = true
@@ -263,7 +263,7 @@ func (q *question) otherPaths(p path.Path) (others []string) {
 	refs := []tree.Ref{tree.RefTo(q.present, p)}
 	for _, s := range walk(q, func(v *kv.PastView, _ int64) *tree.Node { return q.findAudited(v, p) }) {
 		if s.value != nil {
-			refs = append(refs, tree.Ref{Path: p, Born: s.value.Born})
+			refs = append(refs, tree.Ref{Path: p, NodeID: s.value.NodeID})
 		}
 	}
 	ever := q.past.Ever()
@@ -272,7 +272,7 @@ func (q *question) otherPaths(p path.Path) (others []string) {
 			if other == p || slices.Contains(others, q.nameOf(other)) {
 				continue
 			}
-			wasThere := walk(q, func(v *kv.PastView, _ int64) bool { return tree.RefTo(v, other).Born == ref.Born })
+			wasThere := walk(q, func(v *kv.PastView, _ int64) bool { return tree.RefTo(v, other).NodeID == ref.NodeID })
 			if slices.ContainsFunc(wasThere, func(s segment[bool]) bool { return s.value }) {
 				others = append(others, q.nameOf(other))
 			}
@@ -282,7 +282,7 @@ func (q *question) otherPaths(p path.Path) (others []string) {
 }
 
 // parseHolder parses the principal, or the directory of principals, of a request. Empty is the caller.
-func parseHolder(v *command.Reading, name string) (path.Path, error) {
+func parseHolder(v *command.ReadView, name string) (path.Path, error) {
 	if name == "" {
 		return v.Caller.Principal, nil
 	}

@@ -105,7 +105,7 @@ type review struct {
 	res  *pb.AccessReviewResponse
 }
 
-func answerReview(v *command.Reading, req *pb.AccessReviewRequest) (res *pb.AccessReviewResponse, err error) {
+func answerReview(v *command.ReadView, req *pb.AccessReviewRequest) (res *pb.AccessReviewResponse, err error) {
 	r := &review{res: new(pb.AccessReviewResponse)}
 	if r.top, err = path.Parse(req.Path); err != nil {
 		return nil, err
@@ -240,7 +240,7 @@ func (r *review) rulesAt(v *kv.PastView, now int64, at place, listed operationSe
 
 // accessOf attributes each allowed operation to the roles that the lowest clause for it names.
 func accessOf(at rules, h holding) (a access) {
-	if h.born == 0 {
+	if h.nodeID == 0 {
 		return a
 	}
 	a.person = h.person
@@ -310,7 +310,7 @@ func (r *review) addPlace(at place, after path.Path) {
 			row := r.newRow(at.String(), p, s.value.person, operations)
 			if row != nil && role != "" {
 				row.Role, row.Grant = r.nameOf(role), r.grantOf(p, role, s.from)
-				row.SinceUnixNanos = r.heldSince(tree.Ref{Path: p, Born: s.value.born}, row.Grant, s.from)
+				row.SinceUnixNanos = r.heldSince(tree.Ref{Path: p, NodeID: s.value.nodeID}, row.Grant, s.from)
 				r.limitToAccount(row.Grant, p, s.from)
 			}
 			if row != nil && why.grantAt != "" {
@@ -354,7 +354,7 @@ func (r *review) addAccess(segments []segment[access], describe func(i int, why 
 		before, after, cause := &segments[i-1].value, &segments[i].value, segments[i].from
 		// kept returns the operations that the same principal had for a reason both before and after the change.
 		kept := func(why reason) operationSet {
-			if before.born != after.born {
+			if before.nodeID != after.nodeID {
 				return 0
 			}
 			return before.gives[why] & after.gives[why]
@@ -377,17 +377,17 @@ func (r *review) addAccess(segments []segment[access], describe func(i int, why 
 // newRow returns nil if the principal is hidden. A link has no principal.
 func (r *review) newRow(at string, principal path.Path, who person, operations operationSet) *pb.AccessReviewRow {
 	row := &pb.AccessReviewRow{Path: at, Principal: string(principal), Operations: operations.names(), Disabled: who.disabled}
-	if who.born == 0 { // a link, or a key of an operator, who needs no node
+	if who.nodeID == 0 { // a link, or a key of an operator, who needs no node
 		row.Principal = r.nameOf(principal)
 		return row
 	}
-	ref := tree.Ref{Path: principal, Born: who.born}
+	ref := tree.Ref{Path: principal, NodeID: who.nodeID}
 	if !r.shows(ref) {
 		return nil
 	}
 	today := r.describeAccess(ref, nil)
 	row.RenamedTo, row.Removed = today.RenamedTo, today.Removed
-	row.LastLoginUnixNanos = identity.LastLogin(r.present, who.born)
+	row.LastLoginUnixNanos = identity.LastLogin(r.present, who.nodeID)
 	return row
 }
 

@@ -141,8 +141,8 @@ func (r *review) isListedEarlier(p path.Path, node segment[uint64], loan bucket.
 		lent = r.first
 	}
 	before := r.past.At(lent)
-	for _, former := range (tree.Ref{Path: p, Born: node.value}).Paths(r.past.At(node.from)) {
-		if r.top.Covers(former) && tree.RefTo(before, former).Born == node.value {
+	for _, former := range (tree.Ref{Path: p, NodeID: node.value}).Paths(r.past.At(node.from)) {
+		if r.top.Covers(former) && tree.RefTo(before, former).NodeID == node.value {
 			return true
 		}
 	}
@@ -189,7 +189,7 @@ func (r *review) sharingAt(v *kv.PastView, now int64, p path.Path, id command.ID
 	for _, ref := range s.With {
 		if n := ref.Find(v); n != nil {
 			isDirectory := !identity.IsPrincipal(n) && !tree.IsRole(n)
-			s.recipients = append(s.recipients, recipient{n.Path, person{n.Born, identity.Disabled(v, n.Path)}, isDirectory, deniedOf(v, now, n.Path, p)})
+			s.recipients = append(s.recipients, recipient{n.Path, person{n.NodeID, identity.Disabled(v, n.Path)}, isDirectory, deniedOf(v, now, n.Path, p)})
 		}
 	}
 	return s
@@ -257,7 +257,7 @@ func (r *review) addLoan(p path.Path, arrived kv.Moment, loan bucket.PastLoan) {
 		operations |= 1 << o
 	}
 	add := func(change string, cause kv.Moment) {
-		row := r.newRow(string(p), borrower, person{born: loan.Borrower.Born}, operations)
+		row := r.newRow(string(p), borrower, person{nodeID: loan.Borrower.NodeID}, operations)
 		if row == nil {
 			return
 		}

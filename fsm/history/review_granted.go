@@ -44,7 +44,7 @@ func (r *review) exactAccess(at place, listed operationSet, p path.Path) []segme
 		if principal == nil {
 			return a
 		}
-		held := holding{person: person{principal.Born, identity.Disabled(v, p)}, roles: heldRoles(v, p, now)}
+		held := holding{person: person{principal.NodeID, identity.Disabled(v, p)}, roles: heldRoles(v, p, now)}
 		a = accessOf(r.rulesAt(v, now, at, 0), held)
 		if n == nil || at.children && n.Kind == tree.Leaf {
 			return a

@@ -15,7 +15,7 @@ import (
 
 // This file answers which roles a principal held in a past period, and who was in a project. walk splits the period
 // into segments in which a value stayed the same, runs merges equal segments and drops empty ones, and overlap
-// combines two lists of segments. Born is the unique id of a node, and 0 means that there was none.
+// combines two lists of segments. NodeID is the unique id of a node, and 0 means that there was none.
 
 // The questions about who held which roles.
 var (
@@ -23,7 +23,7 @@ var (
 	Roles   = command.DefineQuery(&Commands, "history.roles", command.Public[*pb.PastRolesRequest], answerRoles)
 )
 
-func answerRoles(v *command.Reading, req *pb.PastRolesRequest) (*pb.PastRolesResponse, error) {
+func answerRoles(v *command.ReadView, req *pb.PastRolesRequest) (*pb.PastRolesResponse, error) {
 	p, err := parseHolder(v, req.Principal)
 	if err != nil {
 		return nil, err
@@ -54,14 +54,14 @@ func answerRoles(v *command.Reading, req *pb.PastRolesRequest) (*pb.PastRolesRes
 			if pathAt(then, now) != at {
 				return holding{}
 			}
-			return holding{person: person{tree.Find(then, at).Born, identity.Disabled(then, at)}, roles: heldRoles(then, at, now)}
+			return holding{person: person{tree.Find(then, at).NodeID, identity.Disabled(then, at)}, roles: heldRoles(then, at, now)}
 		})
 		rows = append(rows, q.describeRoles(at, holdings)...)
 	}
 	return &pb.PastRolesResponse{Period: q.describe(), Roles: rows, Incomplete: q.incomplete}, nil
 }
 
-func answerMembers(v *command.Reading, req *pb.PastMembersRequest) (*pb.PastRolesResponse, error) {
+func answerMembers(v *command.ReadView, req *pb.PastMembersRequest) (*pb.PastRolesResponse, error) {
 	project, err := path.ParseBelow(tree.Projects, "project", req.Project)
 	if err != nil {
 		return nil, err
@@ -90,8 +90,8 @@ func answerMembers(v *command.Reading, req *pb.PastMembersRequest) (*pb.PastRole
 			res.Cursor = string(after)
 			break
 		}
-		inProject := overlap(q, nodes, q.holdings(p, true), func(born uint64, h holding) holding {
-			if born == 0 {
+		inProject := overlap(q, nodes, q.holdings(p, true), func(nodeID uint64, h holding) holding {
+			if nodeID == 0 {
 				return holding{}
 			}
 			return holding{person: h.person, roles: rolesIn(h.roles, project)}
@@ -128,7 +128,7 @@ func (q *question) describeRoles(p path.Path, holdings []segment[holding]) (rows
 			return person{}
 		})
 		for _, s := range runs(holders) {
-			who := tree.Ref{Path: p, Born: s.value.born}
+			who := tree.Ref{Path: p, NodeID: s.value.nodeID}
 			if q.shows(who) && q.shows(tree.RefTo(q.past.At(s.from), role)) {
 				rows = append(rows, &pb.PastRole{Holder: q.describeAccess(who, s.span(s.value.disabled)), Grant: q.grantOf(p, role, s.from)})
 			}

@@ -23,7 +23,7 @@ import (
 
 // This file lists who could perform an operation on a path in a past period: first the principals, then the shares
 // of a drive or the loans (temporary keys and presigned URLs) of a dataset. A segment is a part of the period in
-// which a value stayed the same. Born is the unique id of a node.
+// which a value stayed the same. NodeID is the unique id of a node.
 
 // WhoCan lists who could perform an operation on a path, and when.
 var WhoCan = command.DefineQuery(&Commands, "history.who_can", command.Public[*pb.PastWhoCanRequest], answerWhoCan)
@@ -33,7 +33,7 @@ type whoCan struct {
 	*question
 	path      path.Path
 	operation command.Operation
-	// nodes has the Born of the node at the path, or 0. The root's is 0 too, but it has no loans.
+	// nodes has the NodeID of the node at the path, or 0. The root's is 0 too, but it has no loans.
 	nodes []segment[uint64]
 	// requirements has what the operation required there, or nil while nobody was allowed it.
 	requirements []segment[*acl.Requirement]
@@ -46,7 +46,7 @@ type whoCan struct {
 	res        *pb.PastWhoCanResponse
 }
 
-func answerWhoCan(v *command.Reading, req *pb.PastWhoCanRequest) (res *pb.PastWhoCanResponse, err error) {
+func answerWhoCan(v *command.ReadView, req *pb.PastWhoCanRequest) (res *pb.PastWhoCanResponse, err error) {
 	w := &whoCan{sufficient: make(map[path.Path]bool), res: new(pb.PastWhoCanResponse)}
 	if w.operation, err = command.ParseOperation(req.Operation); err != nil {
 		return nil, err
@@ -90,12 +90,12 @@ func answerWhoCan(v *command.Reading, req *pb.PastWhoCanRequest) (res *pb.PastWh
 	return w.res, nil
 }
 
-// nodesAt returns the Born of the node at a path over the period, or 0 while there was none that the
+// nodesAt returns the NodeID of the node at a path over the period, or 0 while there was none that the
 // caller may audit.
 func (q *question) nodesAt(p path.Path) []segment[uint64] {
 	return walk(q, func(v *kv.PastView, _ int64) uint64 {
 		if n := q.findAudited(v, p); n != nil {
-			return n.Born
+			return n.NodeID
 		}
 		return 0
 	})
@@ -104,7 +104,7 @@ func (q *question) nodesAt(p path.Path) []segment[uint64] {
 // auditedNodes is nodesAt, but refuses a path that never had such a node.
 func (q *question) auditedNodes(p path.Path) ([]segment[uint64], error) {
 	nodes := q.nodesAt(p)
-	if p != path.Root && len(runs(nodes)) == 0 { // the root's Born is 0
+	if p != path.Root && len(runs(nodes)) == 0 { // the root's NodeID is 0
 		return nil, q.errNeverThere(p)
 	}
 	return nodes, nil
@@ -131,7 +131,7 @@ func (w *whoCan) addPrincipals(under, after path.Path) {
 			return
 		}
 		for _, s := range runs(w.allowed(p)) {
-			if who := (tree.Ref{Path: p, Born: s.value.born}); w.shows(who) {
+			if who := (tree.Ref{Path: p, NodeID: s.value.nodeID}); w.shows(who) {
 				row := w.describeAccess(who, s.span(s.value.disabled))
 				w.res.Principals = append(w.res.Principals, row)
 				w.page.add(proto.Size(row))
@@ -149,7 +149,7 @@ func (w *whoCan) allowed(p path.Path) []segment[person] {
 			if n == nil || w.findAudited(v, w.path) == nil || acl.HolderAt(v, now, n, w.operation, w.path, false) == nil {
 				return person{}
 			}
-			return person{n.Born, identity.Disabled(v, p)}
+			return person{n.NodeID, identity.Disabled(v, p)}
 		})
 	}
 	if w.directorySuffices(p.Parent()) { // skip the principal's own roles, which are slow to read
@@ -161,7 +161,7 @@ func (w *whoCan) allowed(p path.Path) []segment[person] {
 		})
 	}
 	return overlap(w.question, w.requirements, w.holdings(p, false), func(required *acl.Requirement, h holding) person {
-		if h.born != 0 && required.MetBy(h.closure) {
+		if h.nodeID != 0 && required.MetBy(h.closure) {
 			return h.person
 		}
 		return person{}

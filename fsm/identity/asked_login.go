@@ -36,11 +36,11 @@ type AskedLogin struct {
 	Label, Source string
 	// Asked is the log time of the request.
 	Asked int64
-	// By is the principal that approved the login, or empty if nobody has. Born and Epoch are that principal's node
+	// By is the principal that approved the login, or empty if nobody has. NodeID and Epoch are that principal's node
 	// id and number of revocations at the time of the approval.
-	By          path.Path
-	Born, Epoch uint64
-	Denied      bool
+	By            path.Path
+	NodeID, Epoch uint64
+	Denied        bool
 	// Expires and Origin are copied into the device's credential. They derive from the approver's credential, and
 	// are set from format 3 on. Origin names the password or key behind the approver's login.
 	Expires int64
@@ -54,7 +54,7 @@ type AskedLogin struct {
 }
 
 func (a *AskedLogin) fields(f kv.Fields) kv.Fields {
-	f = f.Text(&a.Code).Bytes(&a.Secret).Text(&a.Label, &a.Source).Int(&a.Asked).Path(&a.By).Uint(&a.Born, &a.Epoch)
+	f = f.Text(&a.Code).Bytes(&a.Secret).Text(&a.Label, &a.Source).Int(&a.Asked).Path(&a.By).Uint(&a.NodeID, &a.Epoch)
 	if f = f.Bool(&a.Denied); f.End(a.Expires == 0 && a.Origin == "" && a.Client == "") {
 		return f
 	}
@@ -95,8 +95,8 @@ func recordAskedLogin(tx *command.Tx, req *statev1.RecordAskedLoginRequest) (*st
 		case a.Code == req.Code:
 			return nil, fault.Unserved(fault.Definite, "the generated login code is already in use: retry")
 		case a.Source != req.Source: // a request from another address only counts towards the total
-		case tx.Format >= 4 && a.By != "" && approvedBy[a.Born] < maxApprovedByUser:
-			approvedBy[a.Born]++
+		case tx.Format >= 4 && a.By != "" && approvedBy[a.NodeID] < maxApprovedByUser:
+			approvedBy[a.NodeID]++
 		default:
 			fromSameAddress++
 		}
@@ -146,7 +146,7 @@ func answerLogin(tx *command.Tx, req *pb.AnswerLoginRequest) (*pb.AnswerLoginRes
 		return nil, fault.Denied.New("cannot approve a login as %s: no such user or workload exists", p)
 	}
 	if a.Denied = req.Deny; !a.Denied {
-		a.By, a.Born, a.Epoch = p, subject.Born, subject.Epoch
+		a.By, a.NodeID, a.Epoch = p, subject.NodeID, subject.Epoch
 	}
 	if !a.Denied && tx.Format >= 3 {
 		if err := checkApproveLogin(tx); err != nil {
@@ -162,14 +162,14 @@ func answerLogin(tx *command.Tx, req *pb.AnswerLoginRequest) (*pb.AnswerLoginRes
 			a.Expires = GrantLimit(&tx.Caller, tx.Time)
 		}
 		if c, ok := RegisteredClient(tx, a.Client); ok {
-			a.Revocations = c.Revocations(tx, a.Born)
+			a.Revocations = c.Revocations(tx, a.NodeID)
 		}
 	}
 	askedLogins.Put(tx.Tx, a)
 	return &pb.AnswerLoginResponse{Index: tx.Index}, nil
 }
 
-func showAskedLogin(v *command.Reading, req *pb.AskedLoginRequest) (*pb.AskedLoginResponse, error) {
+func showAskedLogin(v *command.ReadView, req *pb.AskedLoginRequest) (*pb.AskedLoginResponse, error) {
 	a, err := waitingLogin(v, req.Code, v.Time)
 	if err != nil {
 		return nil, err
@@ -181,7 +181,7 @@ func showAskedLogin(v *command.Reading, req *pb.AskedLoginRequest) (*pb.AskedLog
 
 // AskedLoginOf returns the unexpired login that a device's secret belongs to. The secret starts with the login's
 // code and a dot.
-func AskedLoginOf(v *command.Reading, secret string) (AskedLogin, bool) {
+func AskedLoginOf(v *command.ReadView, secret string) (AskedLogin, bool) {
 	code, _, _ := strings.Cut(secret, ".")
 	if len(code) > MaxLoginLabel {
 		return AskedLogin{}, false
@@ -192,7 +192,7 @@ func AskedLoginOf(v *command.Reading, secret string) (AskedLogin, bool) {
 }
 
 // IsLoginCode reports whether a device login was requested with the code in the last 10 minutes.
-func IsLoginCode(v *command.Reading, code string) bool {
+func IsLoginCode(v *command.ReadView, code string) bool {
 	_, err := waitingLogin(v, code, v.Time)
 	return fault.KindOf(err) != fault.NotFound
 }

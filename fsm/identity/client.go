@@ -13,7 +13,7 @@ import (
 )
 
 // This file registers the applications (clients) that use the cluster as their OpenID provider. Each client is a
-// workload, and is stored under that workload's node id (Born). A consent records the scopes that a user has
+// workload, and is stored under that workload's node id (NodeID). A consent records the scopes that a user has
 // allowed a client, and a grant is one login of a user at a client.
 
 // PutClient registers a workload as a client of the OpenID provider, and RemoveClient undoes that.
@@ -67,7 +67,7 @@ func (c *Client) fields(f kv.Fields) kv.Fields {
 }
 
 var clients = kv.NewTable(&Schema, "identity/client", (*Client).fields,
-	func(c Client) kv.Uint64Key { return kv.Uint64Key(c.Workload.Born) }, kv.Resident)
+	func(c Client) kv.Uint64Key { return kv.Uint64Key(c.Workload.NodeID) }, kv.Resident)
 
 // HasSecret reports whether the client authenticates with a secret.
 func (c *Client) HasSecret() bool { return !c.Public && c.Keys == "" }
@@ -111,12 +111,12 @@ func RegisteredClient(r kv.Reader, id string) (Client, bool) {
 	if err != nil {
 		return Client{}, false
 	}
-	return clientBorn(r, tree.RefTo(r, p).Born)
+	return clientByNodeID(r, tree.RefTo(r, p).NodeID)
 }
 
-// clientBorn returns the client whose workload has the given node id, with the workload's current path.
-func clientBorn(r kv.Reader, born uint64) (Client, bool) {
-	c, ok := clients.Get(r, kv.Uint64Key(born))
+// clientByNodeID returns the client whose workload has the given node id, with the workload's current path.
+func clientByNodeID(r kv.Reader, nodeID uint64) (Client, bool) {
+	c, ok := clients.Get(r, kv.Uint64Key(nodeID))
 	c.Workload.Path = c.Workload.Current(r)
 	return c, ok
 }
@@ -189,7 +189,7 @@ func putClient(tx *command.Tx, req *pb.PutClientRequest) (*pb.PutClientResponse,
 		return nil, err
 	}
 	c.Workload, c.epoch = tree.RefTo(tx, p), recordOf(tx, p).epoch
-	old, exists := clientBorn(tx, c.Workload.Born)
+	old, exists := clientByNodeID(tx, c.Workload.NodeID)
 	if exists && command.MustRepeatSettings(tx.Format, req.Replace) {
 		if err := command.CheckNothingLeftOut("client "+string(p), old.Describe(), req.Client); err != nil {
 			return nil, err
@@ -222,16 +222,16 @@ func removeClient(tx *command.Tx, req *pb.RemoveClientRequest) (*pb.RemoveClient
 	if !ok {
 		return nil, fault.NotFound.New("%s is not an OpenID client", req.Id)
 	}
-	clients.Delete(tx.Tx, kv.Uint64Key(c.Workload.Born))
+	clients.Delete(tx.Tx, kv.Uint64Key(c.Workload.NodeID))
 	return &pb.RemoveClientResponse{Index: tx.Index}, nil
 }
 
 // dropClientRecords deletes the registration and the consents of a principal that is removed.
 func dropClientRecords(tx *command.Tx, p path.Path) {
 	if tx.Format >= 3 {
-		born := kv.Uint64Key(tree.RefTo(tx, p).Born)
-		clients.Delete(tx.Tx, born)
-		consents.Delete(tx.Tx, born)
+		nodeID := kv.Uint64Key(tree.RefTo(tx, p).NodeID)
+		clients.Delete(tx.Tx, nodeID)
+		consents.Delete(tx.Tx, nodeID)
 	}
 }
 
@@ -239,7 +239,7 @@ func dropClientRecords(tx *command.Tx, p path.Path) {
 // same cluster, each client gets the running cluster's record of the same registration. All grants are deleted.
 func inheritClients(tx *command.Tx, cluster kv.Reader, isSameCluster bool) {
 	for _, c := range slices.Collect(clients.All(tx)) {
-		if newer, ok := clients.Get(cluster, kv.Uint64Key(c.Workload.Born)); isSameCluster && ok && newer.registered == c.registered {
+		if newer, ok := clients.Get(cluster, kv.Uint64Key(c.Workload.NodeID)); isSameCluster && ok && newer.registered == c.registered {
 			newer.SecretIndex = 0 // the index refers to the cluster's log, not the backup's
 			clients.Put(tx.Tx, newer)
 		}

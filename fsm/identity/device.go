@@ -22,7 +22,7 @@ const (
 
 // DevicesOf returns the remembered devices that are still valid. Changing the password, setting up new two-factor
 // codes, or revoking all of the principal's credentials invalidates every device.
-func DevicesOf(v *command.Reading, record Password) (valid []Device) {
+func DevicesOf(v *command.ReadView, record Password) (valid []Device) {
 	revokedAt := RevokedAt(v, record.Principal)
 	for _, device := range record.Devices {
 		if device.Since > revokedAt && v.Time < device.Since+DeviceNanos {

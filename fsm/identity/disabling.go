@@ -19,22 +19,22 @@ type Disabling struct {
 	Source string
 	Reason string
 
-	// born is the principal's node id, and at is the time at which it was disabled. A restore can change DisabledAt
+	// nodeID is the principal's node id, and at is the time at which it was disabled. A restore can change DisabledAt
 	// without updating this record, so the record only applies while the two times are equal.
-	born uint64
-	at   int64
+	nodeID uint64
+	at     int64
 }
 
 func (d *Disabling) fields(f kv.Fields) kv.Fields {
-	return f.Uint(&d.born).Int(&d.at).With(d.By.Fields).Text(&d.Source, &d.Reason)
+	return f.Uint(&d.nodeID).Int(&d.at).With(d.By.Fields).Text(&d.Source, &d.Reason)
 }
 
 var disablings = kv.NewTable(&Schema, "identity/disabling", (*Disabling).fields,
-	func(d Disabling) kv.Uint64Key { return kv.Uint64Key(d.born) }, 0).Since(disablingFormat)
+	func(d Disabling) kv.Uint64Key { return kv.Uint64Key(d.nodeID) }, 0).Since(disablingFormat)
 
 // DisablingOf returns who disabled a principal, and why. It returns the zero value if that is not known.
 func DisablingOf(r kv.Reader, p path.Path) Disabling {
-	d, _ := disablings.Get(r, kv.Uint64Key(tree.RefTo(r, p).Born))
+	d, _ := disablings.Get(r, kv.Uint64Key(tree.RefTo(r, p).NodeID))
 	if d.at != DisabledAt(r, p) {
 		return Disabling{}
 	}
@@ -47,7 +47,7 @@ func ExplainDisabling(tx *command.Tx, p, by path.Path, source, reason string) {
 	if tx.Format < disablingFormat {
 		return
 	}
-	d := Disabling{Source: source, Reason: reason, born: tree.RefTo(tx, p).Born, at: DisabledAt(tx, p)}
+	d := Disabling{Source: source, Reason: reason, nodeID: tree.RefTo(tx, p).NodeID, at: DisabledAt(tx, p)}
 	if by != "" {
 		d.By = tree.RefTo(tx, by)
 	}
@@ -56,21 +56,21 @@ func ExplainDisabling(tx *command.Tx, p, by path.Path, source, reason string) {
 
 func forgetDisabling(tx *command.Tx, p path.Path) {
 	if tx.Format >= disablingFormat && !disablings.Empty(tx) {
-		disablings.Delete(tx.Tx, kv.Uint64Key(tree.RefTo(tx, p).Born))
+		disablings.Delete(tx.Tx, kv.Uint64Key(tree.RefTo(tx, p).NodeID))
 	}
 }
 
 // disablingRule exports the reason only to the person who was disabled.
 var disablingRule = personal.For(disablings, personal.Rule[Disabling]{
 	Kind: "account settings",
-	Owns: func(_ kv.Reader, p *personal.Person, d *Disabling) bool { return d.born == p.ID },
+	Owns: func(_ kv.Reader, p *personal.Person, d *Disabling) bool { return d.nodeID == p.ID },
 	Export: func(_ kv.Reader, p *personal.Person, d *Disabling, out *personal.Record) {
-		if d.born == p.ID {
+		if d.nodeID == p.ID {
 			out.Time("disabled", d.at).Text("source", d.Source).Text("reason", d.Reason)
 		}
 	},
 	Erase: func(_ *command.Tx, p *personal.Person, d *Disabling) (keep bool) {
 		d.Reason = p.Scrub(d.Reason, d.at)
-		return d.born != p.ID
+		return d.nodeID != p.ID
 	},
 })

@@ -1,5 +1,5 @@
 // Package identity manages principals: their roles, their credentials, who may vouch for them, and the
-// keys that sign credentials. [Standing] checks that a credential is still valid.
+// keys that sign credentials. [CheckCredential] checks that a credential is still valid.
 //
 // A principal is a leaf below /user or /workload. Roles can also be applied to the directories above it.
 //

@@ -43,7 +43,7 @@ func (e erasedPath) raise(tx *command.Tx) {
 // belongs to a node with another id.
 func revokeErasedPaths(tx *command.Tx, p *personal.Person) {
 	for _, period := range p.Tenures {
-		if n := tree.Find(tx, period.Path); n == nil || n.Born == p.ID {
+		if n := tree.Find(tx, period.Path); n == nil || n.NodeID == p.ID {
 			revokePathUntil(tx, period.Path, period.Until)
 		}
 	}

@@ -44,7 +44,7 @@ var _ = facts.Watch(accessKeys, func(_ kv.Reader, k *AccessKey, s *facts.Set) {
 		o.Flag("read_only", k.limits.ReadOnly).List("under", under)
 	}
 }).Omit(facts.InLine, "Created").
-	Omit(facts.Derived, "projectBorn").
+	Omit(facts.Derived, "projectNodeID").
 	Omit(facts.Secret, "Seed")
 
 var _ = facts.Watch(keyPairs, func(_ kv.Reader, k *keyPair, s *facts.Set) {

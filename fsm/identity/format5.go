@@ -16,10 +16,10 @@ func revokePredecessorFormat5(tx *command.Tx, p path.Path, successor uint64) {
 	kv.MeterOf(tx).Uncounted(func() { // a large change of the tree must fit the budget as it did in format 4
 		if tree.Users.Covers(p) && tenure.IsVacant(tx, string(p)) {
 			last = tenure.At(tx, string(p), tenure.Present(tx, string(p)).Since-1)
-			wasRenamed = last.Holder.Born != 0 && last.Holder.Find(tx) != nil
+			wasRenamed = last.Holder.NodeID != 0 && last.Holder.Find(tx) != nil
 		}
 	})
-	if wasRenamed && last.Holder.Born != successor {
+	if wasRenamed && last.Holder.NodeID != successor {
 		revokePathUntil(tx, p, last.Until)
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // A grant is an OAuth client's session for a principal. It is unrelated to the grants of permissions in package
-// acl. The fields named Born hold node ids, which survive renames and are never reused.
+// acl. The fields named NodeID hold node ids, which survive renames and are never reused.
 
 // Nodes manage grants with these commands, which make each code and refresh token single-use across the
 // cluster. On reuse, StartGrant returns fault.Exists, and RefreshGrant returns fault.Conflict.
@@ -64,9 +64,9 @@ type Grant struct {
 	// UserName is a name without a slash that only this principal has. It is empty below format 4.
 	UserName string
 
-	// clientBorn is the client's node id. clientGeneration and the principal's credential epoch are recorded
+	// clientNodeID is the client's node id. clientGeneration and the principal's credential epoch are recorded
 	// at the start: if either changes, the grant becomes invalid.
-	clientBorn       uint64
+	clientNodeID     uint64
 	clientGeneration int64
 	epoch            uint64
 	// loginSession is the session that started the grant, if revoking it must also revoke the grant.
@@ -79,7 +79,7 @@ type Grant struct {
 
 func (g *Grant) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&g.ID, &g.Origin, &g.loginSession).With(g.Principal.Fields).Texts(&g.Scopes, MaxScopes).Bool(&g.ended)
-	f = f.Int(&g.Authenticated, &g.Started, &g.Expires, &g.clientGeneration, &g.refreshed).Uint(&g.Refreshes, &g.clientBorn, &g.epoch)
+	f = f.Int(&g.Authenticated, &g.Started, &g.Expires, &g.clientGeneration, &g.refreshed).Uint(&g.Refreshes, &g.clientNodeID, &g.epoch)
 	if f.End(g.UserName == "") {
 		return f
 	}
@@ -121,7 +121,7 @@ func expiriesOf(r kv.Reader, owner uint64, limit int) (found []grantExpiry) {
 func (g *Grant) delete(tx *command.Tx) {
 	grants.Delete(tx.Tx, kv.StringKey(g.ID))
 	grantExpiries.Delete(tx.Tx, grantExpiry{0, g.Expires, g.ID})
-	grantExpiries.Delete(tx.Tx, grantExpiry{g.Principal.Born, g.Expires, g.ID})
+	grantExpiries.Delete(tx.Tx, grantExpiry{g.Principal.NodeID, g.Expires, g.ID})
 }
 
 // ActiveGrant returns a grant and its client, or a fault.Unauthenticated that says why the grant is
@@ -138,7 +138,7 @@ func ActiveGrant(r kv.Reader, id string, now int64) (Grant, Client, error) {
 // check returns the grant's client, and an error if the grant is no longer valid. A client that acts as
 // itself needs neither the API setting nor the role that it requires of users.
 func (g *Grant) check(r kv.Reader, now int64) (Client, error) {
-	c, registered := clientBorn(r, g.clientBorn)
+	c, registered := clientByNodeID(r, g.clientNodeID)
 	p := g.Principal.Path
 	switch {
 	case g.Expires <= now:
@@ -147,14 +147,14 @@ func (g *Grant) check(r kv.Reader, now int64) (Client, error) {
 		return c, unauthenticated("the authorization was revoked")
 	case !registered || c.Generation != g.clientGeneration || !c.IsActive(r):
 		return c, unauthenticated("the client was removed, disabled or given a new secret")
-	case CallsAPI(g.Scopes) && !c.API && g.Principal.Born != g.clientBorn:
+	case CallsAPI(g.Scopes) && !c.API && g.Principal.NodeID != g.clientNodeID:
 		return c, unauthenticated("the client may no longer call the API")
 	case Disabled(r, p):
 		return c, unauthenticated("the user is disabled")
-	case g.Principal.Born != g.clientBorn && !c.Admits(r, p, now):
+	case g.Principal.NodeID != g.clientNodeID && !c.Admits(r, p, now):
 		return c, unauthenticated("the user lacks the role that the client requires")
 	}
-	if err := checkActor(r, &command.Actor{Principal: p, Born: g.Principal.Born, Epoch: g.epoch, Session: g.loginSession}, now); err != nil {
+	if err := checkActor(r, &command.Actor{Principal: p, NodeID: g.Principal.NodeID, Epoch: g.epoch, Session: g.loginSession}, now); err != nil {
 		return c, err
 	}
 	return c, checkOrigin(r, &command.Caller{Principal: p, Origin: g.Origin}, now)
@@ -198,17 +198,17 @@ func startGrant(tx *command.Tx, req *statev1.StartGrantRequest) (*statev1.OauthR
 		return nil, fault.Exists.New("the authorization code has already been used")
 	}
 	g := Grant{
-		ID: req.Id, Principal: tree.Ref{Path: path.Path(req.Principal), Born: req.Born}, Scopes: slices.Clone(req.Scopes), Origin: req.Origin,
+		ID: req.Id, Principal: tree.Ref{Path: path.Path(req.Principal), NodeID: req.Born}, Scopes: slices.Clone(req.Scopes), Origin: req.Origin,
 		Authenticated: req.AuthenticatedUnixNanos, Started: tx.Time, Expires: req.ExpiresUnixNanos,
-		clientBorn: req.ClientBorn, clientGeneration: req.ClientGeneration, epoch: req.Epoch, loginSession: req.LoginSession,
+		clientNodeID: req.ClientBorn, clientGeneration: req.ClientGeneration, epoch: req.Epoch, loginSession: req.LoginSession,
 	}
 	c, err := g.check(tx, tx.Time)
 	if err != nil {
 		return nil, err
 	}
 	// A client that logs in as itself needs no consent.
-	if g.Principal.Born != g.clientBorn {
-		if err := recordConsent(tx, g.Principal.Born, &c, g.Scopes, req.Revocations); err != nil {
+	if g.Principal.NodeID != g.clientNodeID {
+		if err := recordConsent(tx, g.Principal.NodeID, &c, g.Scopes, req.Revocations); err != nil {
 			return nil, err
 		}
 	}
@@ -219,19 +219,19 @@ func startGrant(tx *command.Tx, req *statev1.StartGrantRequest) (*statev1.OauthR
 	if tx.Format >= 4 && slices.Contains(g.Scopes, "openid") {
 		g.UserName = reservePlainName(tx, g.Principal)
 	}
-	makeRoomForGrant(tx, g.Principal.Born)
+	makeRoomForGrant(tx, g.Principal.NodeID)
 	grants.Insert(tx.Tx, g)
 	grantExpiries.Insert(tx.Tx, grantExpiry{0, g.Expires, g.ID})
-	grantExpiries.Insert(tx.Tx, grantExpiry{g.Principal.Born, g.Expires, g.ID})
+	grantExpiries.Insert(tx.Tx, grantExpiry{g.Principal.NodeID, g.Expires, g.ID})
 	g.note(tx, "client login", strings.Join(g.Scopes, " "))
 	return &statev1.OauthResponse{}, nil
 }
 
 // makeRoomForGrant deletes the principal's grant that expires first if the principal has maxGrants. It also deletes
 // up to four expired grants of any principal, so that expired grants are removed faster than new ones start.
-func makeRoomForGrant(tx *command.Tx, born uint64) {
+func makeRoomForGrant(tx *command.Tx, nodeID uint64) {
 	toDelete := slices.DeleteFunc(expiriesOf(tx, 0, 4), func(e grantExpiry) bool { return e.expires > tx.Time })
-	if own := expiriesOf(tx, born, maxGrants); len(own) == maxGrants {
+	if own := expiriesOf(tx, nodeID, maxGrants); len(own) == maxGrants {
 		toDelete = append(toDelete, own[0])
 	}
 	for _, e := range toDelete {
@@ -279,7 +279,7 @@ func revokeGrant(tx *command.Tx, p path.Path, id string) {
 
 // note adds an event about the grant to the audit log.
 func (g *Grant) note(tx *command.Tx, action, details string) {
-	c, _ := clientBorn(tx, g.clientBorn)
+	c, _ := clientByNodeID(tx, g.clientNodeID)
 	note := command.NoteOn(action, string(g.Principal.Path))
 	note.Details = string(c.Workload.Path) + ", session " + g.ID + ": " + details
 	tx.Note(note)

@@ -22,7 +22,7 @@ func Held(r kv.Reader, n *tree.Node, now int64) *policy.Closure {
 
 // HeldAndDisabled returns the results of Held and Disabled for a node, and caches both. Only queries may use it,
 // because the work that it charges depends on the cache.
-func HeldAndDisabled(v *command.Reading, n *tree.Node) (roles *policy.Closure, isDisabled bool) {
+func HeldAndDisabled(v *command.ReadView, n *tree.Node) (roles *policy.Closure, isDisabled bool) {
 	held, stamp := cachedHeld(v, n, v.Time), disabled.Stamp(v)
 	// EnabledStamp is the version of the disabled table in which the principal was last found to be enabled.
 	if held.EnabledStamp.Load() != stamp {
@@ -42,7 +42,7 @@ func cachedHeld(r kv.Reader, n *tree.Node, now int64) *policy.Held {
 		meter.Uncounted(func() { held = findHeld(r, n, stamp, now) })
 		n.Memo.Held.Store(held)
 	}
-	meter.ChargeOnce(worklimit.Key{Stamp: stamp, ID: n.Born}, held.Cost)
+	meter.ChargeOnce(worklimit.Key{Stamp: stamp, ID: n.NodeID}, held.Cost)
 	return held
 }
 

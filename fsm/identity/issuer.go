@@ -236,7 +236,7 @@ func maySeeIssuers(kv.Reader, *pb.IssuersRequest) ([]command.Need, error) {
 	return []command.Need{{Operation: command.Read, Path: path.Root}}, nil
 }
 
-func listIssuers(v *command.Reading, _ *pb.IssuersRequest) (*pb.IssuersResponse, error) {
+func listIssuers(v *command.ReadView, _ *pb.IssuersRequest) (*pb.IssuersResponse, error) {
 	res := &pb.IssuersResponse{}
 	for i := range issuers.All(v) {
 		res.Issuers = append(res.Issuers, i.describe())

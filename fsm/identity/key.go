@@ -123,7 +123,7 @@ func maySeeSigningKeys(kv.Reader, *pb.SigningKeysRequest) ([]command.Need, error
 	return []command.Need{{Operation: command.Read, Path: path.Root}}, nil
 }
 
-func listSigningKeys(v *command.Reading, _ *pb.SigningKeysRequest) (*pb.SigningKeysResponse, error) {
+func listSigningKeys(v *command.ReadView, _ *pb.SigningKeysRequest) (*pb.SigningKeysResponse, error) {
 	res := &pb.SigningKeysResponse{}
 	signer, _ := Signer(v, v.Time)
 	for _, k := range Keys(v) {
@@ -144,7 +144,7 @@ func listSigningKeys(v *command.Reading, _ *pb.SigningKeysRequest) (*pb.SigningK
 }
 
 // Keys returns the unexpired signing keys, including revoked ones, ordered by id.
-func Keys(v *command.Reading) (all []SigningKey) {
+func Keys(v *command.ReadView) (all []SigningKey) {
 	for k := range signingKeys.All(v) {
 		if k.Expires > v.Time {
 			all = append(all, k)

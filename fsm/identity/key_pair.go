@@ -138,7 +138,7 @@ func removeKeyPair(tx *command.Tx, req *pb.RemoveKeyPairRequest) (*pb.RemoveKeyP
 	return nil, fault.NotFound.New("%s has no key pair %.80q", p, req.Name).With("path", string(p))
 }
 
-func listKeyPairs(v *command.Reading, req *pb.KeyPairsRequest) (*pb.KeyPairsResponse, error) {
+func listKeyPairs(v *command.ReadView, req *pb.KeyPairsRequest) (*pb.KeyPairsResponse, error) {
 	p, err := ParsePrincipal(req.Principal)
 	if err != nil {
 		return nil, err

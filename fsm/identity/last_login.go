@@ -11,21 +11,21 @@ import (
 // NoteLogin records the time of a successful login, for access reviews.
 var NoteLogin = command.Since(4, command.Routine(command.Define(&Commands, "identity.note_login", command.Internal, noteLogin)))
 
-// lastLogin records when a principal last logged in. born is the principal's node id.
+// lastLogin records when a principal last logged in. nodeID is the principal's node id.
 type lastLogin struct {
-	born uint64
-	at   int64
+	nodeID uint64
+	at     int64
 }
 
-func (l *lastLogin) fields(f kv.Fields) kv.Fields { return f.Uint(&l.born).Int(&l.at) }
+func (l *lastLogin) fields(f kv.Fields) kv.Fields { return f.Uint(&l.nodeID).Int(&l.at) }
 
 // lastLogins is left out of the state hash, like the audit log, because a login changes no data.
 var lastLogins = kv.NewTable(&Schema, "identity/last_login", (*lastLogin).fields,
-	func(l lastLogin) kv.Uint64Key { return kv.Uint64Key(l.born) }, kv.Bookkeeping)
+	func(l lastLogin) kv.Uint64Key { return kv.Uint64Key(l.nodeID) }, kv.Bookkeeping)
 
 // LastLogin returns the log time of the last login that was noted for a principal, or 0.
-func LastLogin(r kv.Reader, born uint64) int64 {
-	last, _ := lastLogins.Get(r, kv.Uint64Key(born))
+func LastLogin(r kv.Reader, nodeID uint64) int64 {
+	last, _ := lastLogins.Get(r, kv.Uint64Key(nodeID))
 	return last.at
 }
 
@@ -34,8 +34,8 @@ func noteLogin(tx *command.Tx, req *statev1.NoteLoginRequest) (*statev1.NoteLogi
 	if err != nil {
 		return nil, err
 	}
-	if n := (tree.Ref{Path: p, Born: req.Born}).Find(tx); IsPrincipal(n) {
-		lastLogins.Put(tx.Tx, lastLogin{n.Born, tx.Time})
+	if n := (tree.Ref{Path: p, NodeID: req.Born}).Find(tx); IsPrincipal(n) {
+		lastLogins.Put(tx.Tx, lastLogin{n.NodeID, tx.Time})
 	}
 	return &statev1.NoteLoginResponse{}, nil
 }
@@ -45,7 +45,7 @@ func noteLogin(tx *command.Tx, req *statev1.NoteLoginRequest) (*statev1.NoteLogi
 func forgetLastLogin(tx *command.Tx, p path.Path) {
 	kv.MeterOf(tx).Uncounted(func() {
 		if n := tree.Find(tx, p); tx.Format >= 4 && IsPrincipal(n) {
-			lastLogins.Delete(tx.Tx, kv.Uint64Key(n.Born))
+			lastLogins.Delete(tx.Tx, kv.Uint64Key(n.NodeID))
 		}
 	})
 }
@@ -63,8 +63,8 @@ func keepLastLogins(tx *command.Tx, r *command.Restore) {
 			if !r.Knew(saved.Created) {
 				continue
 			}
-			if at := LastLogin(r.Cluster, saved.Born); at > LastLogin(r.Backup, saved.Born) {
-				lastLogins.Put(tx.Tx, lastLogin{saved.Born, at})
+			if at := LastLogin(r.Cluster, saved.NodeID); at > LastLogin(r.Backup, saved.NodeID) {
+				lastLogins.Put(tx.Tx, lastLogin{saved.NodeID, at})
 			}
 		}
 	}

@@ -28,8 +28,8 @@ func Withdrawn(r kv.Reader, who tree.Ref, since int64) bool {
 }
 
 // isRemoved reports whether the principal has been removed. An operator need not be in the tree, and its Ref then
-// has no node id (Born is 0), so such an operator never counts as removed.
-func isRemoved(r kv.Reader, who tree.Ref) bool { return who.Born != 0 && who.Find(r) == nil }
+// has no node id (NodeID is 0), so such an operator never counts as removed.
+func isRemoved(r kv.Reader, who tree.Ref) bool { return who.NodeID != 0 && who.Find(r) == nil }
 
 // isRevokedSince reports whether the principal's credentials were revoked at or after the given time. An unknown
 // time (0) is treated as the time of the upgrade to StandingFormat. An operator that is not in the tree also counts

@@ -86,7 +86,7 @@ func (c *failures) lockedUntil() int64 {
 
 // worstFailures compares a principal's counters for ordinary logins and for remembered devices, and returns the
 // counter whose lockout ends later.
-func worstFailures(v *command.Reading, p path.Path) failures {
+func worstFailures(v *command.ReadView, p path.Path) failures {
 	if !IsPrincipal(tree.Find(v, p)) { // its count is shared with other unknown names
 		return failures{}
 	}
@@ -99,7 +99,7 @@ func worstFailures(v *command.Reading, p path.Path) failures {
 
 // Lockout returns how many consecutive password logins failed for the name, and the log time before
 // which the next one is refused.
-func Lockout(v *command.Reading, p path.Path, remembered bool) (failed uint32, until int64) {
+func Lockout(v *command.ReadView, p path.Path, remembered bool) (failed uint32, until int64) {
 	c := failuresOf(v, p, remembered, v.Time)
 	return c.count, c.lockedUntil()
 }

@@ -216,7 +216,7 @@ func takeCode(tx *command.Tx, req *statev1.TakeCodeRequest) (*statev1.TakeCodeRe
 	return &statev1.TakeCodeResponse{}, nil
 }
 
-func showPassword(v *command.Reading, req *pb.PasswordRequest) (*pb.PasswordResponse, error) {
+func showPassword(v *command.ReadView, req *pb.PasswordRequest) (*pb.PasswordResponse, error) {
 	p, err := ParsePrincipal(req.Principal)
 	if err != nil {
 		return nil, err

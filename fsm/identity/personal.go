@@ -13,7 +13,7 @@ import (
 
 // Personal exports and erases a person's logins and credentials. Most are deleted with the person's node.
 //
-// A record names its principal by node id (a field called born or Born, compared with p.ID) or by path.
+// A record names its principal by node id (a field called nodeID or NodeID, compared with p.ID) or by path.
 // Paths can be reused: p.HeldAlone reports whether a path has only ever belonged to this person. An Erase
 // function may also be passed somebody else's record. It returns true to keep the record, with any edits
 // that it made, and false to delete it.
@@ -26,13 +26,13 @@ var Personal = &personal.Hook{Begin: revokeErasedPaths, Rules: []personal.TableR
 	personal.For(accessKeys, personal.Rule[AccessKey]{
 		Kind: credentialsKind, Erase: eraseKeyName,
 		Owns: func(r kv.Reader, p *personal.Person, k *AccessKey) bool {
-			return p.Held(k.Principal) && tree.RefTo(r, k.Principal).Born == p.ID
+			return p.Held(k.Principal) && tree.RefTo(r, k.Principal).NodeID == p.ID
 		},
 	}),
 	personal.For(renewals, personal.Rule[renewal]{
 		Kind: credentialsKind,
 		Erase: func(_ *command.Tx, p *personal.Person, n *renewal) (keep bool) {
-			return n.born != p.ID && !p.HeldAlone(n.path)
+			return n.nodeID != p.ID && !p.HeldAlone(n.path)
 		},
 	}),
 	personal.For(operators, personal.Rule[knownOperator]{
@@ -50,7 +50,7 @@ var Personal = &personal.Hook{Begin: revokeErasedPaths, Rules: []personal.TableR
 	}),
 	personal.For(lastLogins, personal.Rule[lastLogin]{
 		Kind: loginsKind,
-		Owns: func(_ kv.Reader, p *personal.Person, l *lastLogin) bool { return l.born == p.ID },
+		Owns: func(_ kv.Reader, p *personal.Person, l *lastLogin) bool { return l.nodeID == p.ID },
 		Export: func(_ kv.Reader, _ *personal.Person, l *lastLogin, out *personal.Record) {
 			out.Time("last_login", l.at)
 		},
@@ -62,12 +62,12 @@ var Personal = &personal.Hook{Begin: revokeErasedPaths, Rules: []personal.TableR
 	personal.For(askedLogins, personal.Rule[AskedLogin]{Kind: loginsKind, Export: exportAskedLogin, Erase: eraseAskedLogin}),
 	personal.For(consents, personal.Rule[consentList]{
 		Kind: applicationsKind, Export: exportConsents,
-		Owns: func(_ kv.Reader, p *personal.Person, l *consentList) bool { return l.born == p.ID },
+		Owns: func(_ kv.Reader, p *personal.Person, l *consentList) bool { return l.nodeID == p.ID },
 	}),
 	personal.For(grants, personal.Rule[Grant]{Kind: applicationsKind, Export: exportGrant, Erase: eraseGrant}),
 	personal.For(plainNames, personal.Rule[plainName]{
 		Kind: applicationsKind, Erase: erasePlainName,
-		Owns: func(_ kv.Reader, p *personal.Person, n *plainName) bool { return n.born == p.ID },
+		Owns: func(_ kv.Reader, p *personal.Person, n *plainName) bool { return n.nodeID == p.ID },
 		Export: func(_ kv.Reader, _ *personal.Person, n *plainName, out *personal.Record) {
 			out.Text("user_name", n.name)
 		},
@@ -128,24 +128,24 @@ func exportAskedLogin(_ kv.Reader, _ *personal.Person, a *AskedLogin, out *perso
 }
 
 func eraseAskedLogin(_ *command.Tx, p *personal.Person, a *AskedLogin) (keep bool) {
-	return a.Born != p.ID
+	return a.NodeID != p.ID
 }
 
 func exportConsents(r kv.Reader, _ *personal.Person, list *consentList, out *personal.Record) {
 	for _, entry := range list.all {
-		application, _ := clients.Get(r, kv.Uint64Key(entry.clientBorn))
+		application, _ := clients.Get(r, kv.Uint64Key(entry.clientNodeID))
 		out.Path("application", application.Workload.Current(r)).Text("scope", entry.scopes...).Time("last_login", entry.lastLogin)
 	}
 }
 
 func exportGrant(r kv.Reader, _ *personal.Person, g *Grant, out *personal.Record) {
-	application, _ := clients.Get(r, kv.Uint64Key(g.clientBorn))
+	application, _ := clients.Get(r, kv.Uint64Key(g.clientNodeID))
 	out.Path("application", application.Workload.Current(r)).Text("user_name", g.UserName).Text("scope", g.Scopes...)
 	out.Time("started", g.Started).Time("expires", g.Expires)
 }
 
 func eraseGrant(_ *command.Tx, p *personal.Person, g *Grant) (keep bool) {
-	if g.Principal.Born == p.ID {
+	if g.Principal.NodeID == p.ID {
 		g.UserName = p.Alias
 	}
 	return true
@@ -154,7 +154,7 @@ func eraseGrant(_ *command.Tx, p *personal.Person, g *Grant) (keep bool) {
 // erasePlainName replaces the person's OpenID user name with its digest. The name must stay reserved, or a
 // new user with the same name would get the person's files in applications.
 func erasePlainName(_ *command.Tx, p *personal.Person, n *plainName) (keep bool) {
-	if n.born == p.ID {
+	if n.nodeID == p.ID {
 		*n = plainName{name: personal.Digest(n.name)}
 	}
 	return true

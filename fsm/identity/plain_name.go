@@ -15,11 +15,11 @@ import (
 type plainName struct {
 	// name is in lower case, because many applications ignore case. After an erasure it is a digest.
 	name string
-	// born is the owner's node id. It is 0 if the name is reserved but no longer has a known owner.
-	born uint64
+	// nodeID is the owner's node id. It is 0 if the name is reserved but no longer has a known owner.
+	nodeID uint64
 }
 
-func (n *plainName) fields(f kv.Fields) kv.Fields { return f.Text(&n.name).Uint(&n.born) }
+func (n *plainName) fields(f kv.Fields) kv.Fields { return f.Text(&n.name).Uint(&n.nodeID) }
 
 var plainNames = kv.NewTable(&Schema, "identity/plain_name", (*plainName).fields,
 	func(n plainName) kv.StringKey { return kv.StringKey(n.name) }, 0)
@@ -38,14 +38,14 @@ func reservePlainName(tx *command.Tx, user tree.Ref) string {
 	}
 	switch {
 	case name == "":
-	case taken && owner.born == user.Born:
+	case taken && owner.nodeID == user.NodeID:
 		return name
 	case !taken || UnixNameOrigin(tx, user.Path) == UnixNameByAdministrator:
-		plainNames.Put(tx.Tx, plainName{key, user.Born})
+		plainNames.Put(tx.Tx, plainName{key, user.NodeID})
 		return name
 	}
 	// The fallback cannot collide with a reserved name, because Unix names never contain a tilde.
-	return strings.ToLower(user.Path.Base()) + "~" + strconv.FormatUint(user.Born, 10)
+	return strings.ToLower(user.Path.Base()) + "~" + strconv.FormatUint(user.NodeID, 10)
 }
 
 // wantedPlainName returns the preferred user name of a principal, or "" if there is none. The first choice
@@ -71,11 +71,11 @@ func wantedPlainName(tx *command.Tx, user tree.Ref) string {
 func restorePlainNames(tx *command.Tx, r *command.Restore) {
 	for current := range plainNames.All(r.Cluster) {
 		_, nameInBackup := plainNames.Get(tx, kv.StringKey(current.name))
-		ownerInSharedHistory := r.Knew(tree.IndexOfBirth(current.born))
+		ownerInSharedHistory := r.Knew(tree.IndexOfBirth(current.nodeID))
 		if !ownerInSharedHistory {
 			// The owner was not created in the part of the log that the cluster and the backup share, so its
 			// node id could mean a different principal in the backup.
-			current.born = 0
+			current.nodeID = 0
 		}
 		if ownerInSharedHistory || !nameInBackup {
 			plainNames.Put(tx.Tx, current)

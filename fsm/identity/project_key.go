@@ -34,5 +34,5 @@ func (k *AccessKey) IsAcceptedByServices(r kv.Reader) bool {
 	if !k.limits.HasPaths() {
 		return true
 	}
-	return k.projectBorn != 0 && tree.RefTo(r, k.Project).Born == k.projectBorn
+	return k.projectNodeID != 0 && tree.RefTo(r, k.Project).NodeID == k.projectNodeID
 }

@@ -38,13 +38,13 @@ const (
 type renewal struct {
 	// sessionKey holds the principal's path, and the certificate's serial number as its id.
 	sessionKey
-	// born is the principal's node id. It is 0 for an operator, who need not be in the tree.
-	born            uint64
+	// nodeID is the principal's node id. It is 0 for an operator, who need not be in the tree.
+	nodeID          uint64
 	issued, expires int64
 }
 
 func (n *renewal) fields(f kv.Fields) kv.Fields {
-	return f.Path(&n.path).Text(&n.id).Uint(&n.born).Int(&n.issued).Int(&n.expires)
+	return f.Path(&n.path).Text(&n.id).Uint(&n.nodeID).Int(&n.issued).Int(&n.expires)
 }
 
 var renewals = kv.NewTable(&Schema, "identity/renewal", (*renewal).fields,
@@ -77,7 +77,7 @@ func (n *renewal) isOfSamePrincipal(r kv.Reader) bool {
 		return false
 	}
 	node := tree.Find(r, n.path)
-	return n.born == 0 || node != nil && node.Born == n.born
+	return n.nodeID == 0 || node != nil && node.NodeID == n.nodeID
 }
 
 // RenewedUntil returns the log time at which the renewal of a certificate expires or has expired. It
@@ -104,7 +104,7 @@ func recordRenewal(tx *command.Tx, req *statev1.RecordRenewalRequest) (*statev1.
 	}
 	next := renewal{sessionKey: sessionKey{caller.Principal, req.Serial}, issued: caller.Issued}
 	if node := tree.Find(tx, caller.Principal); node != nil && !caller.Operator {
-		next.born = node.Born
+		next.nodeID = node.NodeID
 	}
 	if previous, ok := renewals.Get(tx, next.sessionKey); ok {
 		next = previous

@@ -177,11 +177,11 @@ func restoreIssuers(tx *command.Tx, r *command.Restore, root string) {
 // restoreClients gives each client its newest settings and secret.
 func restoreClients(tx *command.Tx, r *command.Restore) {
 	for _, saved := range AllClients(r.Backup) {
-		key := kv.Uint64Key(saved.Workload.Born)
+		key := kv.Uint64Key(saved.Workload.NodeID)
 		current, ok := clients.Get(r.Cluster, key)
 		switch {
 		// The cluster never had this workload, so keep the backup's client.
-		case !r.Knew(tree.IndexOfBirth(saved.Workload.Born)):
+		case !r.Knew(tree.IndexOfBirth(saved.Workload.NodeID)):
 		// The cluster had the client, and has removed it.
 		case !ok && (r.Knew(saved.SecretIndex) || r.KnewAt(saved.registered)):
 			clients.Delete(tx.Tx, key)
@@ -192,7 +192,7 @@ func restoreClients(tx *command.Tx, r *command.Restore) {
 			clients.Put(tx.Tx, current)
 		}
 		if saved.IsActive(r.Backup) {
-			restored, ok := clientBorn(tx, saved.Workload.Born)
+			restored, ok := clientByNodeID(tx, saved.Workload.NodeID)
 			sameSecret := restored.Generation == saved.Generation && (!saved.HasSecret() || SameSeed(tx, r.Backup))
 			r.Count(clientKind, ok && sameSecret && restored.IsActive(tx))
 		}
@@ -202,20 +202,20 @@ func restoreClients(tx *command.Tx, r *command.Restore) {
 // restoreConsents keeps revoked consents revoked, including consents that were first given after the backup.
 func restoreConsents(tx *command.Tx, r *command.Restore) {
 	for list := range consents.All(r.Cluster) {
-		if !r.Knew(tree.IndexOfBirth(list.born)) {
+		if !r.Knew(tree.IndexOfBirth(list.nodeID)) {
 			continue
 		}
 		for _, current := range list.all {
-			c, ok := clientBorn(tx, current.clientBorn)
-			if ok && c.registered == current.registered && current.revocations > c.Revocations(tx, list.born) {
-				c.putConsent(tx, list.born, current)
+			c, ok := clientByNodeID(tx, current.clientNodeID)
+			if ok && c.registered == current.registered && current.revocations > c.Revocations(tx, list.nodeID) {
+				c.putConsent(tx, list.nodeID, current)
 			}
 		}
 	}
 	for list := range consents.All(r.Backup) {
-		for _, saved := range consentsOf(r.Backup, list.born) {
-			if c, _ := clientBorn(tx, saved.clientBorn); len(saved.scopes) > 0 {
-				r.Count(consentKind, c.HasConsent(tx, list.born, saved.scopes))
+		for _, saved := range consentsOf(r.Backup, list.nodeID) {
+			if c, _ := clientByNodeID(tx, saved.clientNodeID); len(saved.scopes) > 0 {
+				r.Count(consentKind, c.HasConsent(tx, list.nodeID, saved.scopes))
 			}
 		}
 	}

@@ -31,8 +31,8 @@ var (
 type restoredPrincipal struct {
 	tx *command.Tx
 	*command.Restore
-	path path.Path
-	born uint64
+	path   path.Path
+	nodeID uint64
 	// known is set if the running cluster has ever had this principal. current is its path in that cluster,
 	// or empty if it does not exist there.
 	known   bool
@@ -42,7 +42,7 @@ type restoredPrincipal struct {
 // restorePrincipal applies the running cluster's later revocations to a principal from the backup, even if
 // the principal has been renamed since.
 func restorePrincipal(tx *command.Tx, r *command.Restore, n *tree.Node) {
-	p := restoredPrincipal{tx: tx, Restore: r, path: n.Path, born: n.Born, known: r.Knew(n.Created)}
+	p := restoredPrincipal{tx: tx, Restore: r, path: n.Path, nodeID: n.NodeID, known: r.Knew(n.Created)}
 	if counterpart := tree.Counterpart(r, n); counterpart != nil {
 		p.current = counterpart.Path
 	}
@@ -65,8 +65,8 @@ func (p *restoredPrincipal) restoreEpoch() {
 	if current.epoch > saved.epoch || current.revokedAt > saved.revokedAt {
 		revocationRecords.Put(p.tx.Tx, revocationRecord{p.path, max(saved.epoch, current.epoch), max(saved.revokedAt, current.revokedAt), saved.vacatedAt})
 	}
-	savedCount, _ := renames.Get(p.tx, kv.Uint64Key(p.born))
-	if count, _ := renames.Get(p.Cluster, kv.Uint64Key(p.born)); count.count > savedCount.count {
+	savedCount, _ := renames.Get(p.tx, kv.Uint64Key(p.nodeID))
+	if count, _ := renames.Get(p.Cluster, kv.Uint64Key(p.nodeID)); count.count > savedCount.count {
 		renames.Put(p.tx.Tx, count)
 	}
 }

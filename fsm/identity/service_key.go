@@ -14,7 +14,7 @@ import (
 // maxServiceKeys is the maximum number of service keys per principal, in addition to MaxAccessKeys.
 const maxServiceKeys = 64
 
-func (k *AccessKey) isForService() bool { return k.service.Born != 0 }
+func (k *AccessKey) isForService() bool { return k.service.NodeID != 0 }
 
 // Service returns the resource of the only service that accepts the key, if it is limited to one.
 func (k *AccessKey) Service() (resource tree.Ref, ok bool) { return k.service, k.isForService() }
@@ -27,9 +27,9 @@ func (k *AccessKey) CheckUse(r kv.Reader, resource *tree.Node) error {
 		return nil
 	case resource == nil:
 		return unauthenticated("the access key works for one service only, and cannot call the cluster")
-	case resource.Born != k.service.Born:
+	case resource.NodeID != k.service.NodeID:
 		return unauthenticated("the access key is for another service")
-	case k.Project != "" && tree.RefTo(r, k.Project).Born != k.projectBorn:
+	case k.Project != "" && tree.RefTo(r, k.Project).NodeID != k.projectNodeID:
 		return unauthenticated("the project of the access key was removed")
 	}
 	return nil
@@ -68,14 +68,14 @@ func (k *AccessKey) limitTo(r kv.Reader, resource string) error {
 		return err
 	}
 	k.service = tree.RefTo(r, p)
-	if k.service.Born == 0 {
+	if k.service.NodeID == 0 {
 		return command.NotFound(p)
 	}
 	if k.Project == "" {
 		return nil
 	}
-	k.projectBorn = tree.RefTo(r, k.Project).Born
-	if k.projectBorn == 0 {
+	k.projectNodeID = tree.RefTo(r, k.Project).NodeID
+	if k.projectNodeID == 0 {
 		return command.NotFound(k.Project)
 	}
 	return nil

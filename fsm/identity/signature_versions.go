@@ -82,7 +82,7 @@ func noteSignatureVersions(req *pb.SetSignatureVersionsRequest) *command.Note {
 	return &command.Note{What: "accept the signature versions " + strings.Join(req.Versions, ", "), Accounts: []path.Path{path.Root}}
 }
 
-func listSignatureVersions(v *command.Reading, _ *pb.SignatureVersionsRequest) (*pb.SignatureVersionsResponse, error) {
+func listSignatureVersions(v *command.ReadView, _ *pb.SignatureVersionsRequest) (*pb.SignatureVersionsResponse, error) {
 	return &pb.SignatureVersionsResponse{Versions: AcceptedSignatures(v)}, nil
 }
 

@@ -10,24 +10,24 @@ import (
 
 // This file checks whether a credential is still valid, which the code calls its "standing". One principal can
 // vouch for another, that is, obtain a temporary credential in the other's name. The credential then lists the
-// vouching principals as its Actors. Born is a principal's node id, and Epoch counts its revocations and renames.
+// vouching principals as its Actors. NodeID is a principal's node id, and Epoch counts its revocations and renames.
 
 // StandingFormat is the first format in which renaming or removing a principal invalidates its
 // certificates, and nothing runs on behalf of a disabled person.
 const StandingFormat = 6
 
-// Standing checks that the caller's credential is still valid at the given log time. If not, it returns
+// CheckCredential checks that the caller's credential is still valid at the given log time. If not, it returns
 // a fault.Unauthenticated. It verifies no signatures: the node that received the call has done that.
 //
 // The machine calls it before every command and query, on the state that they use. A credential that is
 // revoked at one index is therefore refused from then on, on every node.
-func Standing(r kv.Reader, caller *command.Caller, now int64) error {
-	return StandingFor(r, caller, nil, now)
+func CheckCredential(r kv.Reader, caller *command.Caller, now int64) error {
+	return CheckCredentialFor(r, caller, nil, now)
 }
 
-// StandingFor is like Standing, but also accepts access keys that are restricted to the given resource's
+// CheckCredentialFor is like CheckCredential, but also accepts access keys that are restricted to the given resource's
 // service.
-func StandingFor(r kv.Reader, caller *command.Caller, resource *tree.Node, now int64) error {
+func CheckCredentialFor(r kv.Reader, caller *command.Caller, resource *tree.Node, now int64) error {
 	if caller.Principal == command.System {
 		return nil
 	}
@@ -51,7 +51,7 @@ func StandingFor(r kv.Reader, caller *command.Caller, resource *tree.Node, now i
 		if Disabled(r, actor.Principal) {
 			return unauthenticated("a principal that vouched for the credential is disabled")
 		}
-		if isFormerOperator(r, tree.Ref{Path: actor.Principal, Born: actor.Born}, caller.Issued) {
+		if isFormerOperator(r, tree.Ref{Path: actor.Principal, NodeID: actor.NodeID}, caller.Issued) {
 			return unauthenticated("an operator that vouched for the credential was renamed or removed")
 		}
 	}
@@ -94,7 +94,7 @@ func checkCredential(r kv.Reader, caller *command.Caller, resource *tree.Node, n
 			return unauthenticated("the credential does not identify a valid principal")
 		}
 		return checkActor(r, &command.Actor{
-			Principal: caller.Principal, Born: caller.Born, Epoch: caller.Epoch, Session: caller.Session,
+			Principal: caller.Principal, NodeID: caller.NodeID, Epoch: caller.Epoch, Session: caller.Session,
 		}, now)
 	case command.ByOAuth:
 		return checkGrantToken(r, caller, now)
@@ -137,14 +137,14 @@ func checkIssueTime(r kv.Reader, caller *command.Caller) error {
 func checkActor(r kv.Reader, a *command.Actor, now int64) error {
 	n := tree.Find(r, a.Principal)
 	switch {
-	case a.Born != 0 && (!IsPrincipal(n) || n.Born != a.Born):
+	case a.NodeID != 0 && (!IsPrincipal(n) || n.NodeID != a.NodeID):
 		return unauthenticated("the credential's principal no longer exists")
 	// A principal without a node id, such as an operator, must not name a session.
-	case a.Born == 0 && a.Session != "":
+	case a.NodeID == 0 && a.Session != "":
 		return unauthenticated("the credential does not identify a valid principal")
 	case a.Key != "" && !isSigningKeyValid(r, a.Key, now):
 		return unauthenticated("the key that signed the credential has expired or been revoked")
-	case CredentialEpoch(r, a.Principal, a.Born) != a.Epoch, a.Session != "" && isSessionRevoked(r, a.Principal, a.Session):
+	case CredentialEpoch(r, a.Principal, a.NodeID) != a.Epoch, a.Session != "" && isSessionRevoked(r, a.Principal, a.Session):
 		return unauthenticated("the credential was revoked")
 	}
 	return nil

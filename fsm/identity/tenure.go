@@ -44,7 +44,7 @@ func moveNames(tx *command.Tx, from, to path.Path) {
 	}
 	holder := tree.RefTo(tx, from)
 	tenure.Release(tx, string(from), holder, false)
-	revokePredecessor(tx, to, holder.Born)
+	revokePredecessor(tx, to, holder.NodeID)
 	tenure.Take(tx, string(to))
 	if from.Base() != to.Base() && tree.Users.Covers(from) {
 		releaseImpliedLogin(tx, from)

@@ -126,7 +126,7 @@ func requireTwoFactor(tx *command.Tx, req *pb.RequireTwoFactorRequest) (*pb.Requ
 	}
 	twoFactorRoles.Put(tx.Tx, twoFactorRole{role})
 	// The caller keeps its access, so there is always an administrator who can undo the change.
-	if Standing(tx, &tx.Caller, tx.Time) != nil {
+	if CheckCredential(tx, &tx.Caller, tx.Time) != nil {
 		return nil, fault.Conflict.New("requiring two-factor login for %s would end your own login, which was made without a code: "+
 			"set up two-factor login, and log in with a code first", role).With("path", string(role))
 	}

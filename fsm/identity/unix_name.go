@@ -42,7 +42,7 @@ func (u *unixName) fields(f kv.Fields) kv.Fields {
 
 var (
 	unixNames = kv.NewTable(&Schema, "identity/unix_name", (*unixName).fields,
-		func(u unixName) kv.Uint64Key { return kv.Uint64Key(u.principal.Born) }, 0).Filtered()
+		func(u unixName) kv.Uint64Key { return kv.Uint64Key(u.principal.NodeID) }, 0).Filtered()
 
 	// unixNameHolders indexes the names in lower case, because Slurm's accounting is case-insensitive.
 	unixNameHolders = kv.NewUnique(&Schema, unixNames, "identity/unix_name_holder",
@@ -54,7 +54,7 @@ func unixNameOf(r kv.Reader, p path.Path) unixName {
 	if !IsPrincipal(n) {
 		return unixName{}
 	}
-	u, _ := unixNames.Get(r, kv.Uint64Key(n.Born))
+	u, _ := unixNames.Get(r, kv.Uint64Key(n.NodeID))
 	return u
 }
 
@@ -139,6 +139,6 @@ func forgetUnixName(tx *command.Tx, p path.Path) {
 	}
 	if u := unixNameOf(tx, p); u.name != "" {
 		releaseUnixName(tx, p, u.name)
-		unixNames.Delete(tx.Tx, kv.Uint64Key(u.principal.Born))
+		unixNames.Delete(tx.Tx, kv.Uint64Key(u.principal.NodeID))
 	}
 }

@@ -31,7 +31,7 @@ func (p *revocationRecord) wasVacatedSince(at int64) bool {
 // isFormerOperator reports whether a reference is to an operator without a node id, whose path has been
 // vacated since the given time.
 func isFormerOperator(r kv.Reader, who tree.Ref, since int64) bool {
-	if who.Born != 0 {
+	if who.NodeID != 0 {
 		return false
 	}
 	var record revocationRecord

@@ -39,7 +39,7 @@ func CheckLifetime(seconds int64) error {
 	return nil
 }
 
-func vouch(v *command.Reading, req *pb.VouchRequest) (*pb.Credential, error) {
+func vouch(v *command.ReadView, req *pb.VouchRequest) (*pb.Credential, error) {
 	return checkVouch(v, &v.Caller, req, v.Time)
 }
 
@@ -68,9 +68,9 @@ func checkVouch(r kv.Reader, caller *command.Caller, req *pb.VouchRequest, now i
 	return &pb.Credential{Subject: string(p)}, nil
 }
 
-// Subject identifies a principal by its node id (Born), and holds the number of its revocations (Epoch).
+// Subject identifies a principal by its node id (NodeID), and holds the number of its revocations (Epoch).
 type Subject struct {
-	Born, Epoch uint64
+	NodeID, Epoch uint64
 }
 
 // SubjectOf returns the Subject of a principal; ok is false if there is none at the path.
@@ -79,7 +79,7 @@ func SubjectOf(r kv.Reader, p path.Path) (s Subject, ok bool) {
 	if !IsPrincipal(n) {
 		return s, false
 	}
-	return Subject{Born: n.Born, Epoch: recordOf(r, p).epoch}, true
+	return Subject{NodeID: n.NodeID, Epoch: recordOf(r, p).epoch}, true
 }
 
 // ActorsOf returns the actors for a credential that the caller obtains for another principal: the caller, followed
@@ -90,8 +90,8 @@ func ActorsOf(r kv.Reader, caller *command.Caller) []command.Actor {
 		self.Key = "" // Key must name a signing key, and an access key signs no credentials
 	}
 	if n := tree.Find(r, caller.Principal); !caller.Operator && n != nil {
-		self.Born = n.Born
+		self.NodeID = n.NodeID
 	}
-	self.Epoch = CredentialEpoch(r, self.Principal, self.Born)
+	self.Epoch = CredentialEpoch(r, self.Principal, self.NodeID)
 	return append([]command.Actor{self}, caller.Actors...)
 }

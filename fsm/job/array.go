@@ -207,7 +207,7 @@ func (j *record) createTask(tx *command.Tx, q *queue, parent *order, number uint
 		submitter: parent.submitter, limitedKey: parent.limitedKey,
 		queue: parent.queue, requirements: parent.requirements, limitMillis: parent.limitMillis,
 		priority: parent.priority, tries: parent.tries, failWhenLost: parent.failWhenLost,
-		payer: parent.payer, projectBorn: parent.projectBorn,
+		payer: parent.payer, projectNodeID: parent.projectNodeID,
 	})
 	task := record{
 		id: id, array: j.id, queue: j.queue, share: j.share,

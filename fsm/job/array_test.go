@@ -68,7 +68,7 @@ func TestArrayOfAMillion(t *testing.T) {
 	if j := c.show(id); j.Cost != "2.00" || j.Tasks.Succeeded != 1000 || j.Tasks.Cancelled != 999_000 {
 		t.Errorf("the array cost %s and has the tasks %v", j.Cost, j.Tasks)
 	}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		if got := job.Count(v)["ended"]; got != 1051 {
 			t.Errorf("%d records, want the array and 1050 tasks", got)
 		}
@@ -80,7 +80,7 @@ func TestArrayOfAMillion(t *testing.T) {
 	for range 3 {
 		c.tick(31 * day)
 	}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		if got := job.Count(v)["ended"]; got != 0 {
 			t.Errorf("%d records are still kept", got)
 		}
@@ -92,7 +92,7 @@ func TestArrayIndexes(t *testing.T) {
 	c := newCentre(t)
 	id := c.submit(c.paul, spec(free, array("0-25:10, 21,40-41")))
 	res := &pb.TakeJobsResponse{Jobs: c.one.take(8)}
-	c.View(func(v *command.Reading) { job.Fill(v, res) })
+	c.View(func(v *command.ReadView) { job.Fill(v, res) })
 	var got []uint64
 	for _, run := range res.Jobs {
 		if got = append(got, run.Task); run.Array != id || run.Command[0] != "true" || c.show(fmt.Sprint(id, ":", run.Task)).Id != run.Id {
@@ -258,7 +258,7 @@ func TestDependentsAreReleasedInBatches(t *testing.T) {
 	c.one.mustComplete(c.one.run(first), 0, 0)
 	for entries := uint64(1); entries <= 10; entries++ {
 		c.tick(0)
-		c.View(func(v *command.Reading) {
+		c.View(func(v *command.ReadView) {
 			if got := job.Count(v)["ready"]; got != 1000*entries {
 				t.Fatalf("%d jobs are ready after %d entries", got, entries)
 			}

@@ -31,7 +31,7 @@ func mayWait(_ kv.Reader, req *pb.WaitForJobsRequest) ([]command.Need, error) {
 	return command.Public(nil, req)
 }
 
-func wait(v *command.Reading, req *pb.WaitForJobsRequest) (*pb.WaitForJobsResponse, error) {
+func wait(v *command.ReadView, req *pb.WaitForJobsRequest) (*pb.WaitForJobsResponse, error) {
 	if _, err := findWorker(v, &v.Caller, req.Worker); err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func Calm(r kv.Reader) bool {
 // Call decides which waiting workers to wake. It serves the guests in order, so those that have waited
 // longest should come first. It returns a response for each worker to wake, and nil for the others. It
 // wakes at most one worker per ready job, to avoid a thundering herd.
-func Call(v *command.Reading, guests []Guest) (answers []*pb.WaitForJobsResponse) {
+func Call(v *command.ReadView, guests []Guest) (answers []*pb.WaitForJobsResponse) {
 	answers = make([]*pb.WaitForJobsResponse, len(guests))
 	if Calm(v) {
 		return answers
@@ -96,7 +96,7 @@ func Call(v *command.Reading, guests []Guest) (answers []*pb.WaitForJobsResponse
 
 // unassignedJobs counts the ready jobs for which no worker has been woken yet.
 type unassignedJobs struct {
-	v      *command.Reading
+	v      *command.ReadView
 	queues map[path.Path]*queue
 	// jobs counts the unassigned jobs by queue. fitting counts them by the kind of worker that can run them.
 	// Counting stops at maxNeeded, the number of waiting workers.

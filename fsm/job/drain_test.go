@@ -21,7 +21,7 @@ func (c *centre) joinOn(host string) *worker {
 
 // isCalled reports whether a node would wake the worker.
 func (w *worker) isCalled(cores uint64) (called bool) {
-	w.c.View(func(v *command.Reading) {
+	w.c.View(func(v *command.ReadView) {
 		guest := job.Guest{Request: &pb.WaitForJobsRequest{Worker: w.number, Free: &pb.JobSize{CoreThousandths: 1000 * cores}}}
 		called = job.Call(v, []job.Guest{guest})[0].GetReady()
 	})

@@ -10,7 +10,7 @@ import (
 )
 
 // Next returns the id of the job that a worker would take from the queue, or "".
-func Next(v *command.Reading, worker uint64, cores uint64, of string) string {
+func Next(v *command.ReadView, worker uint64, cores uint64, of string) string {
 	w, _ := workers.Get(v, numberKey(worker))
 	q, err := findQueue(v, of)
 	if err != nil {
@@ -23,7 +23,7 @@ func Next(v *command.Reading, worker uint64, cores uint64, of string) string {
 }
 
 // Naive is a reference implementation of Next. It sorts all jobs in the order that ready_queue.go describes.
-func Naive(v *command.Reading, worker uint64, cores uint64, of string) string {
+func Naive(v *command.ReadView, worker uint64, cores uint64, of string) string {
 	w, _ := workers.Get(v, numberKey(worker))
 	q, err := findQueue(v, of)
 	if err != nil {
@@ -61,10 +61,10 @@ func Naive(v *command.Reading, worker uint64, cores uint64, of string) string {
 }
 
 // CountTabCosts returns the number of rows of reservationCosts.
-func CountTabCosts(v *command.Reading) int { return len(slices.Collect(reservationCosts.All(v))) }
+func CountTabCosts(v *command.ReadView) int { return len(slices.Collect(reservationCosts.All(v))) }
 
 // Check recomputes the stored counters, and returns the first inconsistency.
-func Check(v *command.Reading) error {
+func Check(v *command.ReadView) error {
 	counts, inLanes, runCount := make(map[uint64]*[states]uint64), make(map[uint64]uint64), uint64(0)
 	open := make(map[command.ID]uint64)
 	most := make(map[command.ID]money.Amount)
@@ -162,7 +162,7 @@ func Check(v *command.Reading) error {
 }
 
 // checkOutcomeIndex compares a job with its row in the index of outcomes. Only a job of an older format may lack one.
-func (j *record) checkOutcomeIndex(v *command.Reading) error {
+func (j *record) checkOutcomeIndex(v *command.ReadView) error {
 	row, isIndexed := jobOutcomes.Get(v, j.id)
 	start, hasStarted := outcomeIndexStart.Get(v, indexStartKey)
 	mustBeIndexed := j.state == ended && hasStarted && !j.id.Before(start.job)
@@ -173,7 +173,7 @@ func (j *record) checkOutcomeIndex(v *command.Reading) error {
 }
 
 // check counts the unfinished tasks of an array again.
-func (a *array) check(v *command.Reading, j *record) error {
+func (a *array) check(v *command.ReadView, j *record) error {
 	o := mustOrder(v, j.id)
 	indexes, _ := parseIndexes(o.indexes)
 	found := [states]uint64{ended: a.tasks[ended]}

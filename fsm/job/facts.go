@@ -9,7 +9,7 @@ import (
 // fair-share weights. The other tables hold routine traffic or derived data. See package facts.
 
 var _ = facts.Watch(queues, func(_ kv.Reader, q *queue, s *facts.Set) {
-	o := s.Add(facts.Node{Path: q.path, Born: q.number}, "queue", "").Text("resource", string(q.resource)).Text("plan", q.plan)
+	o := s.Add(facts.Node{Path: q.path, NodeID: q.number}, "queue", "").Text("resource", string(q.resource)).Text("plan", q.plan)
 	o.Seconds("max_time", q.maxTime).Seconds("keep", q.keep).Flag("free_failures", q.freeFailures).Flag("paused", q.paused).Flag("audit", q.audit)
 	o.Flag("offered_to_broker", q.brokered == offered).Flag("withheld_from_broker", q.brokered == withheld)
 	o.Flag("always_offered_to_broker", q.brokered == offeredAlways)

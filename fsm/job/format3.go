@@ -24,9 +24,9 @@ func (rsv *reservation) countsOwnBudget() bool { return rsv.project != "" && !rs
 // fundFormat3 reserves an amount more for a reservation that counts its own budget.
 func (rsv *reservation) fundFormat3(tx *command.Tx, amount money.Amount, description string) error {
 	if payer, ok := project.OwnPayer(tx, rsv.project, tx.Time); ok && payer.Asset == rsv.asset && tx.Format >= 3 {
-		rsv.limit = payer.Most
+		rsv.limit = payer.MonthlyBudget
 	}
-	if left := billing.Left(tx, rsv.project, &project.Payer{Most: rsv.limit}, rsv.opened); amount.Cmp(left) > 0 {
+	if left := billing.Left(tx, rsv.project, &project.Payer{MonthlyBudget: rsv.limit}, rsv.opened); amount.Cmp(left) > 0 {
 		return fault.Insufficient.New("the payer of %s pays %s %s more in this month, of %s, and %s is asked for",
 			rsv.project, left.Format(rsv.scale), rsv.asset, rsv.limit.Format(rsv.scale), amount.Format(rsv.scale)).With("path", string(rsv.project))
 	}
@@ -49,15 +49,15 @@ func projectBillFormat3(r kv.Reader, now int64, q *queue, o *order) (*bill, erro
 	if f, ok := billing.FundsOf(r, o.project, q.resource, q.plan, now); ok && !f.PayerOnly() {
 		accounts := f.Accounts(r)
 		if len(accounts) == 0 {
-			return nil, fault.Insufficient.New("%s has no active allocation for %s: see acquired allocation list", f.Of, q.resource).With("path", string(f.Of))
+			return nil, fault.Insufficient.New("%s has no active allocation for %s: see acquired allocation list", f.Project, q.resource).With("path", string(f.Project))
 		}
-		return &bill{payers: accounts, reservation: reservation{project: f.Of, asset: f.Asset, scale: f.Scale, resource: q.resource, plan: q.plan}}, nil
+		return &bill{payers: accounts, reservation: reservation{project: f.Project, asset: f.Asset, scale: f.Scale, resource: q.resource, plan: q.plan}}, nil
 	}
 	of, payer, ok := project.PayerOf(r, o.project, q.resource, now)
 	if !ok {
 		return nil, fault.Conflict.New("nobody pays for what %s uses of %s", o.project, q.resource).With("path", string(o.project))
 	}
-	b := &bill{reservation: reservation{project: of, opened: now, limit: payer.Most}}
+	b := &bill{reservation: reservation{project: of, opened: now, limit: payer.MonthlyBudget}}
 	for _, a := range payer.Accounts {
 		if id, _, _, err := ledger.AccountAt(r, a.Path); err == nil && id == a.ID {
 			b.payers = append(b.payers, a.Path)
@@ -74,7 +74,7 @@ func projectBillFormat3(r kv.Reader, now int64, q *queue, o *order) (*bill, erro
 func (rsv *reservation) reserveFundsFormat3(tx *command.Tx, amount money.Amount, description string) error {
 	var available money.Amount
 	f, ok := billing.FundsOf(tx, rsv.project, rsv.resource, rsv.plan, tx.Time)
-	if ok && f.Of == rsv.project && f.Asset == rsv.asset {
+	if ok && f.Project == rsv.project && f.Asset == rsv.asset {
 		available = f.Available(tx, tx.Time)
 	}
 	if available.Cmp(amount) < 0 {

@@ -25,7 +25,7 @@ func fundedBill(r kv.Reader, now int64, q *queue, o *order) (*bill, error) {
 		conflict.Kind = fault.Conflict // as in released versions
 		return nil, &conflict
 	}
-	rsv := reservation{project: f.Of, asset: f.Asset, scale: f.Scale, resource: q.resource, plan: q.plan}
+	rsv := reservation{project: f.Project, asset: f.Asset, scale: f.Scale, resource: q.resource, plan: q.plan}
 	return &bill{payers: f.Accounts(r), funds: &f, reservation: rsv}, nil
 }
 

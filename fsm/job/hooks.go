@@ -11,7 +11,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// These hooks react to the removal of nodes from the tree. Nodes are identified by Born, their unique id, because a
+// These hooks react to the removal of nodes from the tree. Nodes are identified by NodeID, their unique id, because a
 // path can be reused. An order is a job as it was submitted, and a run is one attempt to execute it.
 
 // Hooks keep projects and resources from being removed while unfinished jobs need them, and cancel
@@ -69,7 +69,7 @@ func checkResourceUnused(r kv.Reader, n *tree.Node) error {
 				continue
 			}
 			for j := range jobsByState.Scan(r, stateKey{q.number, s}, nil, false) {
-				if j.price.plan.Resource == n.Born {
+				if j.price.plan.Resource == n.NodeID {
 					return inUse(n.Path, "%s holds the price plan of unfinished jobs in %s: cancel them or wait until they finish", n.Path, q.path)
 				}
 			}
@@ -92,7 +92,7 @@ func onRemove(tx *command.Tx, p path.Path) {
 	n := tree.Find(tx, p)
 	switch {
 	case identity.IsPrincipal(n):
-		abandonJobsOf(tx, n.Born)
+		abandonJobsOf(tx, n.NodeID)
 	case tree.IsProject(p), identity.IsPrincipalPath(p):
 		dropIdleShares(tx, p)
 	}

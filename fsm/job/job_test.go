@@ -230,7 +230,7 @@ func (c *centre) expect(id, want string) {
 // check works out all counters again.
 func (c *centre) check() {
 	c.t.Helper()
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		if err := job.Check(v); err != nil {
 			c.t.Fatalf("%v", err)
 		}
@@ -434,7 +434,7 @@ func TestAClockThatGoesBack(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
 	var now int64
-	c.View(func(v *command.Reading) { now = v.Time })
+	c.View(func(v *command.ReadView) { now = v.Time })
 	later := c.submit(c.paul, spec(free, func(s *pb.JobSpec) { s.StartAfterUnixNanos = now + 30*minute }))
 	id := c.submit(c.paul, spec(free))
 	c.one.run(id)

@@ -58,6 +58,6 @@ func (o *order) checkKeyLimits(r kv.Reader, limits *keylimit.Limits) error {
 // whether or not a new drive now has the same path.
 func (o *order) hasReplacedDrive(r kv.Reader) bool {
 	return slices.ContainsFunc(o.uses, func(p path.Path) bool {
-		return tree.Drives.Covers(p) && tree.RefAsOf(r, p, o.id.Index).Born == 0
+		return tree.Drives.Covers(p) && tree.RefAsOf(r, p, o.id.Index).NodeID == 0
 	})
 }

@@ -30,7 +30,7 @@ func skipsJobs(req *pb.JobsRequest) bool {
 }
 
 // scanWithSkips is like scanJobIDs from the request's cursor, but leaves out most jobs with another state or outcome.
-func scanWithSkips(v *command.Reading, req *pb.JobsRequest) iter.Seq[command.ID] {
+func scanWithSkips(v *command.ReadView, req *pb.JobsRequest) iter.Seq[command.ID] {
 	if !skipsJobs(req) {
 		return scanJobIDs(v, req, cursorOf(req))
 	}
@@ -69,7 +69,7 @@ func scanWithSkips(v *command.Reading, req *pb.JobsRequest) iter.Seq[command.ID]
 // cursorAfterLongScan returns the cursor of a page that has skipped jobs, and then reached maxScannedPerPage. The last
 // job that it has read may be hidden, and a skip to that job would reveal its status. So the cursor is the page's last
 // row or, if that is further, the job at which a page without skips ends.
-func cursorAfterLongScan(v *command.Reading, req *pb.JobsRequest, rows []*pb.JobDescription) (cursor command.ID) {
+func cursorAfterLongScan(v *command.ReadView, req *pb.JobsRequest, rows []*pb.JobDescription) (cursor command.ID) {
 	scanned := 0
 	for cursor = range scanJobIDs(v, req, cursorOf(req)) {
 		scanned++
@@ -93,7 +93,7 @@ func older(a, b command.ID) command.ID {
 
 // statusSearch builds the skipFunc of one request.
 type statusSearch struct {
-	v   *command.Reading
+	v   *command.ReadView
 	req *pb.JobsRequest
 	// ranges counts the ranges of indexes that the skipFunc can seek in, and seeks counts the times that it did.
 	ranges, seeks int
@@ -164,7 +164,7 @@ func (s *statusSearch) outcomeKeys(wanted outcome) (keys []outcomeKey) {
 		if node == nil {
 			return nil
 		}
-		return []outcomeKey{numberedOutcomeKey(projectList, node.Born, wanted)}
+		return []outcomeKey{numberedOutcomeKey(projectList, node.NodeID, wanted)}
 	case s.req.Queue != "" || s.req.Payer != "":
 		for _, number := range s.queuesWith(ended) {
 			keys = append(keys, numberedOutcomeKey(queueList, number, wanted))
@@ -172,7 +172,7 @@ func (s *statusSearch) outcomeKeys(wanted outcome) (keys []outcomeKey) {
 		return keys
 	}
 	me := personOf(s.v, &s.v.Caller)
-	return []outcomeKey{numberedOutcomeKey(submitterList, me.subject.Born, wanted)}
+	return []outcomeKey{numberedOutcomeKey(submitterList, me.subject.NodeID, wanted)}
 }
 
 // queuesWith returns the numbers of the queues in which the list can have jobs with the state.

@@ -49,7 +49,7 @@ func (c *centre) submitCopies(by *fsmtest.Client, count int, s *pb.JobSpec) []st
 // listPage returns a page for a user, and its units of work.
 func (c *centre) listPage(user string, req *pb.JobsRequest) (res *pb.JobsResponse, work int64) {
 	c.t.Helper()
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		counted := *v
 		counted.View = v.CountingWork()
 		counted.Caller = command.Caller{Principal: path.Path(user), Method: command.ByCertificate, Issued: v.Time}

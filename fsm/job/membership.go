@@ -37,13 +37,13 @@ type sweep struct {
 	due       int64
 	// last is the last job that was examined, or zero.
 	last command.ID
-	// projects lists the unique ids (Born) of the projects that the submitter has left or stopped leading.
+	// projects lists the unique ids (NodeID) of the projects that the submitter has left or stopped leading.
 	projects []uint64
 }
 
 func (s *sweep) fields(f kv.Fields) kv.Fields {
 	f = f.With(s.id.Fields).Uint(&s.submitter).Int(&s.due).With(s.last.Fields)
-	return kv.List(f, &s.projects, maxSweptProjects, func(born *uint64, f kv.Fields) kv.Fields { return f.Uint(born) })
+	return kv.List(f, &s.projects, maxSweptProjects, func(nodeID *uint64, f kv.Fields) kv.Fields { return f.Uint(nodeID) })
 }
 
 // include adds a project and its subprojects to the sweep.
@@ -51,12 +51,12 @@ func (s *sweep) include(r kv.Reader, p path.Path) {
 	if len(s.projects) == maxSweptProjects {
 		s.projects, p = nil, tree.Projects
 	}
-	s.projects = append(slices.Clip(s.projects), tree.RefTo(r, p).Born)
+	s.projects = append(slices.Clip(s.projects), tree.RefTo(r, p).NodeID)
 }
 
 func (s *sweep) includes(r kv.Reader, p path.Path) bool {
 	for ancestor := range p.Ancestors() {
-		if slices.Contains(s.projects, tree.RefTo(r, ancestor).Born) {
+		if slices.Contains(s.projects, tree.RefTo(r, ancestor).NodeID) {
 			return true
 		}
 	}
@@ -128,7 +128,7 @@ func (o *order) isCancelledBySweep(tx *command.Tx, s *sweep) bool {
 
 // onEndMembership counts the jobs that are to be cancelled, and starts or restarts the submitter's sweep.
 func onEndMembership(tx *command.Tx, principal, projectPath path.Path, _ func(path.Path) bool, effects *pb.MembershipEffects) {
-	submitter := tree.RefTo(tx, principal).Born
+	submitter := tree.RefTo(tx, principal).NodeID
 	s, hasSweep := sweepsBySubmitter.Find(tx, numberKey(submitter))
 	s.include(tx, projectPath)
 	meter := kv.MeterOf(tx)

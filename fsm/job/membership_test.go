@@ -100,7 +100,7 @@ func TestAMemberWithMuchPendingWorkCanBeRemoved(t *testing.T) {
 			t.Fatalf("job %s starts before it is cancelled", res.Jobs[0].Id)
 		}
 	}
-	d.View(func(v *command.Reading) {
+	d.View(func(v *command.ReadView) {
 		if kept := project.ProjectsOf(v, leaver); len(kept) > 0 {
 			t.Errorf("she stays in %v", kept)
 		}

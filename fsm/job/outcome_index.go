@@ -121,7 +121,7 @@ func (j *record) outcomeRow(r kv.Reader) jobOutcome {
 		return row
 	}
 	o := mustOrder(r, j.id)
-	row.submitter = o.submitter.subject.Born
-	row.project = o.projectBorn
+	row.submitter = o.submitter.subject.NodeID
+	row.project = o.projectNodeID
 	return row
 }

@@ -227,7 +227,7 @@ func partsAfter(r kv.Reader, id command.ID, after uint64) (page []*pb.JobOutputP
 	return page
 }
 
-func readOutput(v *command.Reading, req *pb.JobOutputRequest) (*pb.JobOutputResponse, error) {
+func readOutput(v *command.ReadView, req *pb.JobOutputRequest) (*pb.JobOutputResponse, error) {
 	j, err := jobForOutput(v, &v.Caller, v.Time, req.Id)
 	if err != nil {
 		return nil, err

@@ -23,7 +23,7 @@ func TestOutputIsKeptOnlyForFollowers(t *testing.T) {
 	id := c.submit(c.paul, spec(free))
 	run := c.one.run(id)
 	told := func() (tokens []uint64) {
-		c.View(func(v *command.Reading) {
+		c.View(func(v *command.ReadView) {
 			tokens = job.Call(v, []job.Guest{{Request: &pb.WaitForJobsRequest{Worker: c.one.number, Streams: true}}})[0].GetFollow()
 		})
 		return tokens

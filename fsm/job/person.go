@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/identity"
 )
 
-// Paths of principals can be renamed and reused, so this file compares principals by identity.Subject. Its Born is
+// Paths of principals can be renamed and reused, so this file compares principals by identity.Subject. Its NodeID is
 // the principal's unique id, and its Epoch changes when all of the principal's credentials are revoked.
 
 // person is the stored identity of a submitter or a worker, whose permissions are checked again later.
@@ -22,7 +22,7 @@ type person struct {
 }
 
 func (p *person) fields(f kv.Fields) kv.Fields {
-	f = f.Path(&p.principal).Uint(&p.subject.Born, &p.subject.Epoch).Bool(&p.operator).Text(&p.issuer)
+	f = f.Path(&p.principal).Uint(&p.subject.NodeID, &p.subject.Epoch).Bool(&p.operator).Text(&p.issuer)
 	return f.Texts(&p.scopes, maxScopes)
 }
 
@@ -35,13 +35,13 @@ func personOf(r kv.Reader, caller *command.Caller) person {
 // isCaller reports whether the caller is this principal, and not another principal with the same name.
 func (p *person) isCaller(r kv.Reader, caller *command.Caller) bool {
 	current, _ := identity.SubjectOf(r, caller.Principal)
-	return p.subject.Born == current.Born && p.operator == caller.Operator && p.currentPath(r) == caller.Principal
+	return p.subject.NodeID == current.NodeID && p.operator == caller.Operator && p.currentPath(r) == caller.Principal
 }
 
 // isGone reports whether the principal was removed, even if another one now has its name.
 func (p *person) isGone(r kv.Reader) bool {
 	current, _ := identity.SubjectOf(r, p.currentPath(r))
-	return p.subject.Born != current.Born
+	return p.subject.NodeID != current.NodeID
 }
 
 // isActive reports whether the principal still exists, is not disabled, and has not had all of its

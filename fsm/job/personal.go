@@ -24,7 +24,7 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 
 func isSubmitter(r kv.Reader, p *personal.Person, job command.ID) bool {
 	o := orders.Ref(r, job)
-	return o != nil && o.submitter.subject.Born == p.ID
+	return o != nil && o.submitter.subject.NodeID == p.ID
 }
 
 // exportOrder leaves out the values of the environment, which are often secrets.
@@ -45,7 +45,7 @@ func exportOrder(r kv.Reader, _ *personal.Person, o *order, out *personal.Record
 // scrubs the labels, and only if the job has ended.
 func eraseOrder(tx *command.Tx, p *personal.Person, o *order) bool {
 	j, _ := jobs.Get(tx, o.id)
-	if o.submitter.subject.Born != p.ID {
+	if o.submitter.subject.NodeID != p.ID {
 		if j.state == ended {
 			o.scrubLabels(p, j.submitted)
 		}
@@ -75,10 +75,10 @@ func (o *order) scrubLabels(p *personal.Person, submitted int64) {
 }
 
 // wasErased reports whether an erasure has replaced the person's name with an alias. An alias consists of
-// personal.AliasPrefix and the person's unique id (Born), possibly followed by "~" characters.
+// personal.AliasPrefix and the person's unique id (NodeID), possibly followed by "~" characters.
 func (p *person) wasErased(tx *command.Tx) bool {
 	id, isAlias := strings.CutPrefix(p.principal.Base(), personal.AliasPrefix)
-	return isAlias && tx.Format >= personal.Format && strings.TrimRight(id, "~") == strconv.FormatUint(p.subject.Born, 10) && p.isGone(tx)
+	return isAlias && tx.Format >= personal.Format && strings.TrimRight(id, "~") == strconv.FormatUint(p.subject.NodeID, 10) && p.isGone(tx)
 }
 
 func (j *record) dropResult() {
@@ -109,7 +109,7 @@ func eraseResult(tx *command.Tx, p *personal.Person, j *record) bool {
 	for i := range j.report.losses {
 		p.ScrubAll(j.ended, &j.report.losses[i])
 	}
-	if j.host != "" && j.worker.subject.Born == p.ID {
+	if j.host != "" && j.worker.subject.NodeID == p.ID {
 		j.host = p.ScrubOwn(j.host)
 	}
 	return true
@@ -139,7 +139,7 @@ func exportReservation(_ kv.Reader, _ *personal.Person, rsv *reservation, out *p
 }
 
 func eraseWorker(_ *command.Tx, p *personal.Person, w *worker) bool {
-	if w.who.subject.Born == p.ID {
+	if w.who.subject.NodeID == p.ID {
 		w.host, w.fault = p.ScrubOwn(w.host), p.ScrubOwn(w.fault)
 	}
 	return true

@@ -33,7 +33,7 @@ func (c *centre) offer(queue string, brokered bool) {
 }
 
 func (c *centre) now() (nanos int64) {
-	c.View(func(v *command.Reading) { nanos = v.Time })
+	c.View(func(v *command.ReadView) { nanos = v.Time })
 	return nanos
 }
 

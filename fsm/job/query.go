@@ -44,7 +44,7 @@ func mayShow(_ kv.Reader, req *pb.ShowJobRequest) ([]command.Need, error) {
 }
 
 // show returns all details of a job that the caller may see.
-func show(v *command.Reading, req *pb.ShowJobRequest) (*pb.JobDescription, error) {
+func show(v *command.ReadView, req *pb.ShowJobRequest) (*pb.JobDescription, error) {
 	j, o, access, err := visibleJobByRef(v, &v.Caller, v.Time, req.Id)
 	if err != nil {
 		return nil, err
@@ -271,7 +271,7 @@ func isStateList(text string) bool {
 
 // scanJobIDs yields job ids from the index that suits the request, newest first, starting after a
 // job unless after is nil. By default, it yields the caller's own jobs.
-func scanJobIDs(v *command.Reading, req *pb.JobsRequest, after kv.Key) iter.Seq[command.ID] {
+func scanJobIDs(v *command.ReadView, req *pb.JobsRequest, after kv.Key) iter.Seq[command.ID] {
 	me := personOf(v, &v.Caller)
 	key, value, _ := strings.Cut(req.Tag, "=")
 	switch {
@@ -293,7 +293,7 @@ func scanJobIDs(v *command.Reading, req *pb.JobsRequest, after kv.Key) iter.Seq[
 	case req.Name != "":
 		return ordersNamed(v, me, req.Name, after)
 	}
-	return idsOf(ordersByPerson.Scan(v, numberKey(me.subject.Born), after, true), (*order).key)
+	return idsOf(ordersByPerson.Scan(v, numberKey(me.subject.NodeID), after, true), (*order).key)
 }
 
 func (o *order) key() command.ID  { return o.id }
@@ -320,7 +320,7 @@ func (j *record) matchesStatus(r kv.Reader, req *pb.JobsRequest) bool {
 
 // list returns a page of the matching jobs that the caller may see. A page can be short, or even empty,
 // and still have a cursor: see maxScannedPerPage.
-func list(v *command.Reading, req *pb.JobsRequest) (*pb.JobsResponse, error) {
+func list(v *command.ReadView, req *pb.JobsRequest) (*pb.JobsResponse, error) {
 	limit, err := command.Lines(req.Limit)
 	if err != nil {
 		return nil, err
@@ -395,7 +395,7 @@ func mayListQueues(_ kv.Reader, req *pb.QueuesRequest) ([]command.Need, error) {
 
 // listQueues returns a page of the queues that the caller may View. Their job counts also require Read,
 // Admin or Submit.
-func listQueues(v *command.Reading, req *pb.QueuesRequest) (*pb.QueuesResponse, error) {
+func listQueues(v *command.ReadView, req *pb.QueuesRequest) (*pb.QueuesResponse, error) {
 	limit, err := command.Lines(req.Limit)
 	if err != nil {
 		return nil, err
@@ -469,7 +469,7 @@ func sizeOfRuns(r kv.Reader, all []run) (sum size) {
 
 // listWorkers returns a page of a queue's workers. Submit on the queue is enough to see how busy they
 // are. Their principals, queues and fault messages require Read or Admin.
-func listWorkers(v *command.Reading, req *pb.WorkersRequest) (*pb.WorkersResponse, error) {
+func listWorkers(v *command.ReadView, req *pb.WorkersRequest) (*pb.WorkersResponse, error) {
 	limit, err := command.Lines(req.Limit)
 	if err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ var (
 // queue is a destination for jobs, with its own prices and limits. It has a node below /queue in the
 // tree, which carries its permissions.
 type queue struct {
-	// number is the unique id (Born) of that node.
+	// number is the unique id (NodeID) of that node.
 	number uint64
 	path   path.Path
 	// resource and plan name the price plan. If they are empty, jobs are free.
@@ -197,12 +197,12 @@ func createQueue(tx *command.Tx, req *pb.CreateQueueRequest) (*pb.CreateQueueRes
 		return nil, err
 	}
 	creator := userlimit.User(tree.RefTo(tx, tx.Caller.Principal))
-	if err := queueLimit.Charge(tx, creator, numberKey(tree.Find(tx, p).Born)); err != nil {
+	if err := queueLimit.Charge(tx, creator, numberKey(tree.Find(tx, p).NodeID)); err != nil {
 		return nil, err
 	}
 	c.queues++
 	c.put(tx)
-	q := queue{number: tree.Find(tx, p).Born, path: p, audit: req.Audit}
+	q := queue{number: tree.Find(tx, p).NodeID, path: p, audit: req.Audit}
 	return &pb.CreateQueueResponse{Index: tx.Index}, settingsForCreate(req).apply(tx, &q)
 }
 

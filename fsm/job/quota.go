@@ -119,7 +119,7 @@ func (q *queue) checkQuotas(r kv.Reader, o *order) error {
 }
 
 // explainQuota returns why a quota keeps a ready job from starting, or "".
-func (j *record) explainQuota(v *command.Reading, o *order) string {
+func (j *record) explainQuota(v *command.ReadView, o *order) string {
 	q := mustQueue(v, j.queue)
 	if !q.countsJobs() || j.partner != "" {
 		return ""
@@ -141,7 +141,7 @@ func (j *record) explainQuota(v *command.Reading, o *order) string {
 
 // explainYielding returns why a job must leave its quota to a larger job, or "" if it need not. The caller
 // has checked that the job fits its quotas.
-func (j *record) explainYielding(v *command.Reading, q *queue, o *order) string {
+func (j *record) explainYielding(v *command.ReadView, q *queue, o *order) string {
 	class, hasClass := jobClassesByNumber.Find(v, numberKey(j.class))
 	if !hasClass {
 		return ""
@@ -165,7 +165,7 @@ func (j *record) explainYielding(v *command.Reading, q *queue, o *order) string 
 }
 
 // describeQuotaWait adds the reason to the description of a job that is waiting for a quota.
-func (j *record) describeQuotaWait(v *command.Reading, described *pb.JobDescription) {
+func (j *record) describeQuotaWait(v *command.ReadView, described *pb.JobDescription) {
 	if q := mustQueue(v, j.queue); !q.countsJobs() {
 		return
 	}
@@ -220,7 +220,7 @@ func (c *chooser) addToForecast(forecast *claim.Forecast, q *queue, sq *submitte
 }
 
 // countOverQuota returns how many ready jobs would still wait if the queue had enough workers.
-func (q *queue) countOverQuota(v *command.Reading) (over uint64) {
+func (q *queue) countOverQuota(v *command.ReadView) (over uint64) {
 	if !q.countsJobs() {
 		return 0
 	}

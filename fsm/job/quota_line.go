@@ -44,7 +44,7 @@ func newQuotaSearch() quotaSearch {
 }
 
 // quotaChooser returns a chooser without a worker, which can only answer questions about quotas.
-func quotaChooser(v *command.Reading) *chooser {
+func quotaChooser(v *command.ReadView) *chooser {
 	r := v.CountingWork()
 	c := &chooser{r: r, now: v.Time, meter: kv.MeterOf(r), quotaSearch: newQuotaSearch()}
 	c.mayBackfill = system.CurrentFormat(r) >= quotaBackfillFormat

@@ -124,7 +124,7 @@ func TestManyFullQuotasAreReadOncePerTake(t *testing.T) {
 func (c *centre) countWoken(n int) (woken int) {
 	guests := slices.Repeat([]job.Guest{{Request: &pb.WaitForJobsRequest{Worker: c.one.number, Free: plentyOfRoom}}}, n)
 	var answers []*pb.WaitForJobsResponse
-	c.View(func(v *command.Reading) { answers = job.Call(v, guests) })
+	c.View(func(v *command.ReadView) { answers = job.Call(v, guests) })
 	for _, answer := range answers {
 		if answer.GetReady() {
 			woken++

@@ -14,9 +14,9 @@ import (
 
 // A job refers to its submitter, project, account and resource by path. A path can later be removed and
 // reused, and a submitter can be renamed. The helpers in this file make sure that a job still refers to
-// the original object. They compare Born, the unique id of a node in the tree.
+// the original object. They compare NodeID, the unique id of a node in the tree.
 
-func (p *person) ref() tree.Ref { return tree.Ref{Path: p.principal, Born: p.subject.Born} }
+func (p *person) ref() tree.Ref { return tree.Ref{Path: p.principal, NodeID: p.subject.NodeID} }
 
 // currentPath returns the path of the principal after any renames.
 func (p *person) currentPath(r kv.Reader) path.Path { return p.ref().Current(r) }
@@ -27,15 +27,15 @@ func (o *order) hasProject(r kv.Reader) bool {
 	switch {
 	case o.project == "":
 		return false
-	case o.projectBorn != 0:
-		return tree.Ref{Path: o.project, Born: o.projectBorn}.Find(r) != nil
+	case o.projectNodeID != 0:
+		return tree.Ref{Path: o.project, NodeID: o.projectNodeID}.Find(r) != nil
 	// A job that is still being submitted has no id, and refers to the project that has the path now.
 	case o.id == command.ID{}, system.CurrentFormat(r) < 3:
 		return tree.Find(r, o.project) != nil
 	}
-	// An old order stores no projectBorn. Its project is the node at the path, if that node is not newer than the
+	// An old order stores no projectNodeID. Its project is the node at the path, if that node is not newer than the
 	// job.
-	return tree.RefAsOf(r, o.project, o.id.Index).Born != 0
+	return tree.RefAsOf(r, o.project, o.id.Index).NodeID != 0
 }
 
 // reopenedSince reports whether the account at p is newer than the job or reservation with the given id.
@@ -57,7 +57,7 @@ func (j *record) checkRetryable(tx *command.Tx, o *order) error {
 		removed = "project"
 	case o.payer != "" && reopenedSince(tx, o.payer, o.id):
 		removed = "account"
-	case !j.price.isFree() && (tree.Ref{Path: j.price.resource, Born: j.price.plan.Resource}).Find(tx) == nil:
+	case !j.price.isFree() && (tree.Ref{Path: j.price.resource, NodeID: j.price.plan.Resource}).Find(tx) == nil:
 		removed = "resource"
 	default:
 		return nil

@@ -150,7 +150,7 @@ func findRef(r kv.Reader, text string) (record, bool) {
 // removed, it checks the root of all resources instead.
 func (p price) isAdministeredBy(tx *command.Tx) bool {
 	need := command.Need{Operation: command.Admin, Path: tree.Resources}
-	if n := (tree.Ref{Path: p.resource, Born: p.plan.Resource}).Find(tx); n != nil {
+	if n := (tree.Ref{Path: p.resource, NodeID: p.plan.Resource}).Find(tx); n != nil {
 		need.Path = n.Path
 	}
 	return acl.Allow(tx, &tx.Caller, tx.Time, []command.Need{need}) == nil

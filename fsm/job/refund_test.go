@@ -118,7 +118,7 @@ func TestARetriedJobIsRefundedToEachPayer(t *testing.T) {
 	c.mustRefund(id, "", "/account/b 2.00, /account/a 1.00")
 	c.verifyFunds()
 	c.tick(31 * day)
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		if n := job.CountTabCosts(v); n != 0 {
 			t.Errorf("%d rows outlive their job", n)
 		}

@@ -55,9 +55,9 @@ func (rsv *reservation) carryRemainder(tx *command.Tx) {
 	}
 	whole, _ := multiply(toMinorUnits(rsv.accrued, billing.Down), partsPerMinorUnit)
 	fraction := mustSubtract(rsv.accrued, whole).Lo
-	key := remainderKey{rsv.purchase.Purpose.Project.Born, rsv.purchase.Resource, rsv.asset}
+	key := remainderKey{rsv.purchase.Purpose.Project.NodeID, rsv.purchase.Resource, rsv.asset}
 	if !rsv.usesFunds() {
-		key.payer = tree.RefTo(tx, rsv.payer).Born
+		key.payer = tree.RefTo(tx, rsv.payer).NodeID
 	}
 	// The fraction is carried only if the payer still exists, and the held money would cover rounding up.
 	isCovered := toMinorUnits(rsv.accrued, billing.Up).Cmp(rsv.held) <= 0
@@ -83,7 +83,7 @@ func dropRemainders(tx *command.Tx, p path.Path) {
 	if tx.Format < remainderFormat || !tree.IsProject(p) && !ledger.Accounts.Covers(p) {
 		return
 	}
-	payer := tree.RefTo(tx, p).Born
+	payer := tree.RefTo(tx, p).NodeID
 	for _, r := range slices.Collect(remainders.Between(tx, remainderKey{payer: payer}, remainderKey{payer: payer + 1})) {
 		remainders.Delete(tx.Tx, r.remainderKey)
 	}

@@ -19,7 +19,7 @@ const maxScannedPerSelection = 100_000
 
 // matchTags matches the tags that Show returns for a job. A task has those of its array. readable is false if the
 // selector needs the tags, and Show would hide them.
-func matchTags(v *command.Reading, id command.ID, s selector.Selector) (matches, readable bool) {
+func matchTags(v *command.ReadView, id command.ID, s selector.Selector) (matches, readable bool) {
 	if s.IsEmpty() {
 		return true, true
 	}
@@ -38,7 +38,7 @@ func matchTags(v *command.Reading, id command.ID, s selector.Selector) (matches,
 }
 
 // candidateJobIDs is like scanWithSkips, but uses the index of tags to leave out jobs that cannot match, if it can.
-func candidateJobIDs(v *command.Reading, req *pb.JobsRequest, s selector.Selector) iter.Seq[command.ID] {
+func candidateJobIDs(v *command.ReadView, req *pb.JobsRequest, s selector.Selector) iter.Seq[command.ID] {
 	if req.Array != "" || req.Tag != "" || req.Name != "" {
 		return scanWithSkips(v, req)
 	}
@@ -61,7 +61,7 @@ func newestFirst(a, b command.ID) int {
 
 // tagSearch looks up the tags of one request.
 type tagSearch struct {
-	v   *command.Reading
+	v   *command.ReadView
 	req *pb.JobsRequest
 	// after is the request's cursor, or zero.
 	after command.ID
@@ -126,7 +126,7 @@ func decodeSubmitter(encoded []byte) (who person, length int) {
 		return number
 	}
 	next()
-	who.subject.Born = next()
+	who.subject.NodeID = next()
 	pathLength := int(next())
 	who.principal = path.Path(encoded[length : length+pathLength])
 	return who, length + pathLength

@@ -199,7 +199,7 @@ func TestTheNextJobIsThatOfTheNaiveChooser(t *testing.T) {
 				}
 				running = slices.Delete(running, i, i+1)
 			}
-			c.View(func(v *command.Reading) {
+			c.View(func(v *command.ReadView) {
 				cores := uint64(1000 * (1 + draw("free", 2)))
 				if got, want := job.Next(v, c.one.number, cores, free), job.Naive(v, c.one.number, cores, free); got != want {
 					t.Fatalf("for %d cores the next job is %q, want %q", cores/1000, got, want)
@@ -219,7 +219,7 @@ func TestOneJobCallsOneWorker(t *testing.T) {
 		guests = append(guests, job.Guest{Request: &pb.WaitForJobsRequest{Worker: w.number, Free: &pb.JobSize{CoreThousandths: 4000}}})
 	}
 	called := func() (which []int) {
-		c.View(func(v *command.Reading) {
+		c.View(func(v *command.ReadView) {
 			for i, answer := range job.Call(v, guests) {
 				if answer.GetReady() {
 					which = append(which, i)

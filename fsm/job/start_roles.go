@@ -76,5 +76,5 @@ func (o *order) outputDrive() path.Path {
 // hasOutputDrive reports whether the drive of the output folder is still the one that the job was submitted with.
 func (o *order) hasOutputDrive(r kv.Reader) bool {
 	drive := o.outputDrive()
-	return drive != "" && tree.RefAsOf(r, drive, o.id.Index).Born != 0
+	return drive != "" && tree.RefAsOf(r, drive, o.id.Index).NodeID != 0
 }

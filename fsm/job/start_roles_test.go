@@ -57,7 +57,7 @@ func startLeaversRun(t *testing.T, d *departure, spec *pb.JobSpec) *leaversRun {
 
 func takeWithFiles(c *centre) *pb.TakenJob {
 	taken := &pb.TakeJobsResponse{Jobs: c.one.take(1)}
-	c.View(func(v *command.Reading) { job.Fill(v, taken) })
+	c.View(func(v *command.ReadView) { job.Fill(v, taken) })
 	return taken.Jobs[0]
 }
 

@@ -136,7 +136,7 @@ func TestAFinishedRunIsReclaimedLate(t *testing.T) {
 	w.mustComplete(run, 360_000, 1)
 	c.tick(minute)
 	next := &pb.TakeJobsResponse{Jobs: []*pb.TakenJob{c.join(c.two.Client, 8).run(run.Id)}}
-	c.View(func(v *command.Reading) { job.Fill(v, next) })
+	c.View(func(v *command.ReadView) { job.Fill(v, next) })
 	if earlier := next.Jobs[0].EarlierResults; len(earlier) != 1 || earlier[0].Index != 7 || earlier[0].Last != 3 {
 		t.Errorf("the next run learns of %v", earlier)
 	}

@@ -29,7 +29,7 @@ type stuckRun struct {
 }
 
 // findStuckRun returns the job's run if it is stuck. For an array, it looks at the oldest active task.
-func (j *record) findStuckRun(v *command.Reading) (stuck stuckRun, ok bool) {
+func (j *record) findStuckRun(v *command.ReadView) (stuck stuckRun, ok bool) {
 	if j.isArray() && j.state != ended {
 		task, _ := j.oldestTask(v)
 		if task.reason != reasonStoring {
@@ -57,7 +57,7 @@ func (j *record) findStuckRun(v *command.Reading) (stuck stuckRun, ok bool) {
 
 // diagnoseStoring returns the reason why a run cannot store its results, and a remedy. Both are empty if no problem
 // is known.
-func (j *record) diagnoseStoring(v *command.Reading, hasWorker bool) (problem, remedy string) {
+func (j *record) diagnoseStoring(v *command.ReadView, hasWorker bool) (problem, remedy string) {
 	o := mustOrder(v, j.id)
 	if o.isTask() {
 		o = mustOrder(v, o.array)
@@ -95,7 +95,7 @@ func (j *record) diagnoseStoring(v *command.Reading, hasWorker bool) (problem, r
 // checkOutputFolder repeats the access check that the worker's upload must pass: first with the submitter's current
 // roles, and then with the roles from the start of the run. It returns the folder's drive if the submitter can see
 // it.
-func (j *record) checkOutputFolder(v *command.Reading, o *order) (drive string, err error) {
+func (j *record) checkOutputFolder(v *command.ReadView, o *order) (drive string, err error) {
 	submitter := o.submitter.caller(v)
 	use := command.FileUse{Path: o.output, Write: true}
 	found, err := command.CheckFileUse(v, v.Hooks, &submitter, v.Time, use)

@@ -40,8 +40,8 @@ type order struct {
 	command             []string
 	environment         []tag
 	payload             []byte
-	// projectBorn is the project's unique id. It is 0 in orders from before format 3.
-	projectBorn uint64
+	// projectNodeID is the project's unique id. It is 0 in orders from before format 3.
+	projectNodeID uint64
 	// indexes lists the task numbers of an array, such as "1-500%20". It is empty for other jobs.
 	indexes string
 	after   []dependency
@@ -69,10 +69,10 @@ func (o *order) fields(f kv.Fields) kv.Fields {
 	endsAtProject := !hasLaterSettings && !o.isTask() && o.limitedKey == ""
 
 	f = f.With(o.id.Fields, o.submitter.fields, o.settingsFields)
-	if f.End(o.projectBorn == 0 && endsAtProject) {
+	if f.End(o.projectNodeID == 0 && endsAtProject) {
 		return f
 	}
-	f = f.Uint(&o.projectBorn)
+	f = f.Uint(&o.projectNodeID)
 	if f.End(endsAtProject) {
 		return f
 	}
@@ -320,7 +320,7 @@ var (
 	// These indexes contain arrays, but not their tasks.
 	ordersByPerson = kv.NewIndex(&Schema, orders, "job/order_by_person", func(o order, add func(numberKey)) {
 		if !o.isTask() {
-			add(numberKey(o.submitter.subject.Born))
+			add(numberKey(o.submitter.subject.NodeID))
 		}
 	})
 
@@ -389,7 +389,7 @@ func (k stateKey) AppendKey(b []byte) []byte {
 
 // nameKey returns the index key of a job name. Each submitter has a separate namespace.
 func nameKey(who *person, name string) bytesKey {
-	return kv.AppendString(kv.AppendString(kv.AppendUint(nil, who.subject.Born), who.principal), name)
+	return kv.AppendString(kv.AppendString(kv.AppendUint(nil, who.subject.NodeID), who.principal), name)
 }
 
 // tagKey returns the index key of a submitter's jobs with a tag.

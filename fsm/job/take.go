@@ -76,16 +76,16 @@ type searchWork struct{ tooLarge, fitting int64 }
 
 // submitterID identifies a principal across all of its submitter queues, even after a rename.
 type submitterID struct {
-	born uint64 // the unique id of its node in the tree
+	nodeID uint64 // the unique id of its node in the tree
 	// principal is set only if it has no such node.
 	principal path.Path
 }
 
 func (p *person) submitterID() submitterID {
-	if p.subject.Born == 0 {
+	if p.subject.NodeID == 0 {
 		return submitterID{principal: p.principal}
 	}
-	return submitterID{born: p.subject.Born}
+	return submitterID{nodeID: p.subject.NodeID}
 }
 
 // withinBudget runs a step of the search, and reports whether it ran. A hurried search adds the step's
@@ -402,7 +402,7 @@ func start(tx *command.Tx, q *queue, next *candidate, w *worker) (token uint64) 
 
 // Fill adds the details that a worker needs to run each job to a response of Take. It skips jobs that
 // have ended, or whose token has been invalidated or replaced since.
-func Fill(v *command.Reading, res *pb.TakeJobsResponse) {
+func Fill(v *command.ReadView, res *pb.TakeJobsResponse) {
 	for _, taken := range res.Jobs {
 		id, _ := parseID(taken.Id)
 		o, ok := orders.Get(v, id)

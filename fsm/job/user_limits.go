@@ -59,7 +59,7 @@ func (p *person) user() userlimit.User {
 	if p.operator {
 		return userlimit.User{}
 	}
-	return userlimit.User{Path: p.principal, Born: p.subject.Born}
+	return userlimit.User{Path: p.principal, NodeID: p.subject.NodeID}
 }
 
 // currentUser is like user, but follows renames, so that error messages show the current name.

@@ -26,7 +26,7 @@ func mayAskWhy(_ kv.Reader, req *pb.WhyJobRequest) ([]command.Need, error) {
 	return command.Public(nil, req)
 }
 
-func why(v *command.Reading, req *pb.WhyJobRequest) (*pb.WhyJobResponse, error) {
+func why(v *command.ReadView, req *pb.WhyJobRequest) (*pb.WhyJobResponse, error) {
 	j, o, access, err := visibleJobByRef(v, &v.Caller, v.Time, req.Id)
 	if err == nil && !access.status {
 		err = jobNotFound(j.id)
@@ -51,7 +51,7 @@ func why(v *command.Reading, req *pb.WhyJobRequest) (*pb.WhyJobResponse, error) 
 // stateForWorker returns a reduced response for a caller who cannot see a job, but has Work on its queue.
 // Other callers get nil. A worker uses the job's state to decide whether results left in a shared
 // directory are still needed.
-func stateForWorker(v *command.Reading, id string) *pb.WhyJobResponse {
+func stateForWorker(v *command.ReadView, id string) *pb.WhyJobResponse {
 	ref, err := parseJobRef(id)
 	if err != nil || ref.isTask {
 		return nil
@@ -72,7 +72,7 @@ func stateForWorker(v *command.Reading, id string) *pb.WhyJobResponse {
 }
 
 // why returns a machine-readable reason for the job's state, and an explanation for users.
-func (j *record) why(v *command.Reading, o *order) (reason, text string) {
+func (j *record) why(v *command.ReadView, o *order) (reason, text string) {
 	switch j.state {
 	case waiting:
 		return j.whyWaiting(v, o)
@@ -90,7 +90,7 @@ func (j *record) why(v *command.Reading, o *order) (reason, text string) {
 	return j.whyEnded(v, o)
 }
 
-func (j *record) whyWaiting(v *command.Reading, o *order) (reason, text string) {
+func (j *record) whyWaiting(v *command.ReadView, o *order) (reason, text string) {
 	if j.doubtful {
 		return reasonRestore, "a backup was restored, and the job may have run since the backup was taken: it is held until an operator runs acquired cluster resume"
 	}
@@ -121,7 +121,7 @@ func (j *record) whyWaiting(v *command.Reading, o *order) (reason, text string) 
 }
 
 // whyArray explains an array by its oldest unfinished task, unless tasks are running.
-func (j *record) whyArray(v *command.Reading, arrayOrder *order) (reason, text string) {
+func (j *record) whyArray(v *command.ReadView, arrayOrder *order) (reason, text string) {
 	if a := mustArray(v, j.id); a.tasks[running] > 0 && !j.oldestTaskIsStoring(v) {
 		text = fmt.Sprintf("%d of its tasks are running, and %d are waiting", a.tasks[running], a.pending+a.tasks[waiting]+a.tasks[ready])
 		if quota := j.explainQuota(v, arrayOrder); quota != "" && a.tasks[ready] > 0 {
@@ -139,7 +139,7 @@ func (j *record) whyArray(v *command.Reading, arrayOrder *order) (reason, text s
 	return reasonTasks, "it waits for its tasks"
 }
 
-func (j *record) whyReady(v *command.Reading, o *order) (reason, text string) {
+func (j *record) whyReady(v *command.ReadView, o *order) (reason, text string) {
 	q := mustQueue(v, j.queue)
 	switch {
 	case q.paused:
@@ -167,7 +167,7 @@ func (j *record) whyReady(v *command.Reading, o *order) (reason, text string) {
 }
 
 // whyNotTaken explains why no worker has taken a job that is allowed to start.
-func (j *record) whyNotTaken(v *command.Reading, o *order, q queue) (reason, text string) {
+func (j *record) whyNotTaken(v *command.ReadView, o *order, q queue) (reason, text string) {
 	// Each flag means that some worker passes this check and all earlier checks. The first flag that stays
 	// false gives the reason.
 	var anyWorker, anyCertified, anyFits, anyHealthy, anyUndrained, anyInTime bool
@@ -211,7 +211,7 @@ func (j *record) whyNotTaken(v *command.Reading, o *order, q queue) (reason, tex
 	return "busy", fmt.Sprintf("its workers are busy, or other jobs have priority; %d of its submitter's jobs are ahead of it", jobsAhead)
 }
 
-func (j *record) whyEnded(v *command.Reading, o *order) (reason, text string) {
+func (j *record) whyEnded(v *command.ReadView, o *order) (reason, text string) {
 	switch j.reason {
 	case reasonTasks:
 		return reasonTasks, fmt.Sprintf("%d of its %d tasks failed", mustArray(v, j.id).outcomes[failed], o.count())

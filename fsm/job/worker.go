@@ -411,7 +411,7 @@ func mayBeat(_ kv.Reader, req *pb.BeatRequest) ([]command.Need, error) {
 }
 
 // beat tells a worker which of its runs it has lost, and which it must stop.
-func beat(v *command.Reading, req *pb.BeatRequest) (*pb.BeatResponse, error) {
+func beat(v *command.ReadView, req *pb.BeatRequest) (*pb.BeatResponse, error) {
 	w, err := findWorker(v, &v.Caller, req.Worker)
 	if err != nil {
 		return nil, err

@@ -9,12 +9,12 @@ import (
 
 // accountFilter selects the accounts in a subtree that the caller of a query may Read.
 type accountFilter struct {
-	v     *command.Reading
+	v     *command.ReadView
 	under path.Path
 	cache map[command.ID]bool
 }
 
-func newAccountFilter(v *command.Reading, under path.Path) *accountFilter {
+func newAccountFilter(v *command.ReadView, under path.Path) *accountFilter {
 	return &accountFilter{v: v, under: under, cache: make(map[command.ID]bool)}
 }
 

@@ -31,7 +31,7 @@ func mayReadPastAccount(r kv.Reader, account string) ([]command.Need, error) {
 
 // accountAtTime returns the account that had a path at a log time, or else the current one. Zero or a
 // future time means now.
-func accountAtTime(v *command.Reading, p path.Path, nanos int64) (account, error) {
+func accountAtTime(v *command.ReadView, p path.Path, nanos int64) (account, error) {
 	now := nanos == 0 || nanos >= v.Time
 	a, exists := accountsByPath.Find(v, p)
 	if exists && (now || a.opened <= nanos) {
@@ -53,7 +53,7 @@ func accountAtTime(v *command.Reading, p path.Path, nanos int64) (account, error
 }
 
 // latestAccountAt returns the account at a path, or else the last one that was removed from it.
-func latestAccountAt(v *command.Reading, p path.Path) (account, error) {
+func latestAccountAt(v *command.ReadView, p path.Path) (account, error) {
 	if a, ok := accountsByPath.Find(v, p); ok {
 		return a, nil
 	}
@@ -65,7 +65,7 @@ func latestAccountAt(v *command.Reading, p path.Path) (account, error) {
 
 // lastGone returns the last account that was removed from a path. It requires Read on the nearest
 // existing node.
-func lastGone(v *command.Reading, p path.Path) (account, bool) {
+func lastGone(v *command.ReadView, p path.Path) (account, bool) {
 	if !mayNow(v, command.Read, tree.Nearest(v, p).Path) {
 		return account{}, false
 	}
@@ -75,7 +75,7 @@ func lastGone(v *command.Reading, p path.Path) (account, bool) {
 
 // hiddenAfterReuse reports whether a removed account's path, or a parent path, was reused and the caller may not
 // see the account. As in the journal, seeing it requires Read on the nearest node that existed when it was opened.
-func hiddenAfterReuse(v *command.Reading, removed *account) bool {
+func hiddenAfterReuse(v *command.ReadView, removed *account) bool {
 	deciding := tree.NearestAsOf(v, removed.path, removed.id.Index).Path
 	reused := deciding != tree.Nearest(v, removed.path).Path
 	return reused && !mayNow(v, command.Read, deciding)
@@ -84,7 +84,7 @@ func hiddenAfterReuse(v *command.Reading, removed *account) bool {
 // goneAccountAtTime returns the removed account that had a path at a log time. The search starts from
 // newest, the last account removed from that path. Accounts are sorted by id, and so by opening time,
 // which allows a binary search.
-func goneAccountAtTime(v *command.Reading, newest *account, nanos int64) (account, bool) {
+func goneAccountAtTime(v *command.ReadView, newest *account, nanos int64) (account, bool) {
 	a := *newest
 	if a.opened > nanos {
 		index := sort.Search(int(min(a.id.Index, math.MaxInt)), func(i int) bool {

@@ -16,7 +16,7 @@ func maySeeAccount(_ kv.Reader, req *pb.AccountRequest) ([]command.Need, error) 
 	return mayRead(req.Path)
 }
 
-func showAccount(v *command.Reading, req *pb.AccountRequest) (*pb.AccountResponse, error) {
+func showAccount(v *command.ReadView, req *pb.AccountRequest) (*pb.AccountResponse, error) {
 	a, accountAsset, err := readAccount(v, req.Path)
 	if err != nil {
 		return nil, err
@@ -24,7 +24,7 @@ func showAccount(v *command.Reading, req *pb.AccountRequest) (*pb.AccountRespons
 	return describeAccount(v, redactorFor(v), &a, accountAsset.scale), nil
 }
 
-func describeAccount(v *command.Reading, names *redactor, a *account, scale uint8) *pb.AccountResponse {
+func describeAccount(v *command.ReadView, names *redactor, a *account, scale uint8) *pb.AccountResponse {
 	res := &pb.AccountResponse{
 		Path: string(a.path), Asset: a.asset, Kind: accountKinds[a.kind], State: accountStates[a.state], Version: a.version,
 		Overdraft: Unlimited, HoldOverdraft: a.holdOverdraft, Owner: names.Of(a.owner), OpenedUnixNanos: a.opened,
@@ -81,7 +81,7 @@ func parseAccountsCursor(s string, under path.Path) (path.Path, error) {
 	return p, nil
 }
 
-func listAccounts(v *command.Reading, req *pb.AccountsRequest) (*pb.AccountsResponse, error) {
+func listAccounts(v *command.ReadView, req *pb.AccountsRequest) (*pb.AccountsResponse, error) {
 	under, err := parseAccountSubtree(req.Under)
 	if err != nil {
 		return nil, err
@@ -131,7 +131,7 @@ func listAccounts(v *command.Reading, req *pb.AccountsRequest) (*pb.AccountsResp
 }
 
 // mayNow reports whether the caller of a query may perform the operation on the path.
-func mayNow(v *command.Reading, o command.Operation, p path.Path) bool {
+func mayNow(v *command.ReadView, o command.Operation, p path.Path) bool {
 	return acl.Allow(v, &v.Caller, v.Time, needs(o, p)) == nil
 }
 

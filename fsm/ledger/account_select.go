@@ -25,7 +25,7 @@ func (m *accountMetadata) labels() (labels []selector.Label) {
 }
 
 // selectByMetadata parses a selector, which selects among the accounts that the caller may Read.
-func selectByMetadata(v *command.Reading, text string) (tree.Selection, error) {
+func selectByMetadata(v *command.ReadView, text string) (tree.Selection, error) {
 	parsed, err := selector.Parse(text)
 	if err != nil {
 		return tree.Selection{}, err

@@ -7,7 +7,7 @@ import (
 )
 
 // showAsset answers every caller: the code and the scale are part of each amount that it is shown.
-func showAsset(v *command.Reading, req *pb.AssetRequest) (*pb.AssetResponse, error) {
+func showAsset(v *command.ReadView, req *pb.AssetRequest) (*pb.AssetResponse, error) {
 	if err := checkAsset(req.Code, 0); err != nil {
 		return nil, err
 	}

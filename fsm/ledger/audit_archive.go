@@ -141,7 +141,7 @@ func mayExportAudit(_ kv.Reader, req *pb.ExportAuditRequest) ([]command.Need, er
 
 // exportAudit returns the oldest batch of lines. It redacts nothing, because its caller has Admin on the
 // root, and could read the same data from a snapshot.
-func exportAudit(v *command.Reading, req *pb.ExportAuditRequest) (*pb.ExportAuditResponse, error) {
+func exportAudit(v *command.ReadView, req *pb.ExportAuditRequest) (*pb.ExportAuditResponse, error) {
 	archive := loadArchived(v)
 	batch, more := oldestBatch(v, req.UntilUnixNanos)
 	res := archive.export(batch)

@@ -19,7 +19,7 @@ func (s *auditViewer) hidesCap(c *audit.Change, index uint64) bool {
 	if c.Kind != "member cap" || len(c.Related) == 0 { // the default cap names no member
 		return false
 	}
-	isOwn := slices.ContainsFunc(c.Related, func(member tree.Ref) bool { return member.Born == s.self.born })
+	isOwn := slices.ContainsFunc(c.Related, func(member tree.Ref) bool { return member.NodeID == s.self.nodeID })
 	return !isOwn && !s.history.MayAsOf(c.Node, index, command.Admin, command.Audit)
 }
 

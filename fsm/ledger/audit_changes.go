@@ -114,10 +114,10 @@ func (s *auditViewer) isQueriedNode(ref tree.Ref, l *audit.Line) bool {
 	switch {
 	case ref.Path == s.account:
 		return true
-	case ref.Born != 0:
-		return ref.Born == s.node.Born
+	case ref.NodeID != 0:
+		return ref.NodeID == s.node.NodeID
 	}
 	// Lines before format 4 have only paths.
-	existed := tree.IndexOfBirth(s.node.Born) <= l.ID.Index && l.ID.Index <= s.lastRenamed
+	existed := tree.IndexOfBirth(s.node.NodeID) <= l.ID.Index && l.ID.Index <= s.lastRenamed
 	return existed && slices.Contains(s.node.Paths(s.v), ref.Path)
 }

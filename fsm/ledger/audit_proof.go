@@ -21,13 +21,13 @@ import (
 // returnsProofs reports whether the response to a query includes proofs. A query for erasures always gets
 // them. Otherwise an auditor must request the chain, oldest first and without filters, because only
 // complete, consecutive lines can be verified.
-func returnsProofs(v *command.Reading, req *pb.AuditRequest) bool {
+func returnsProofs(v *command.ReadView, req *pb.AuditRequest) bool {
 	isFiltered := !req.All || req.Account != "" || req.Principal != "" || req.NewestFirst || req.UntilUnixNanos != 0
 	return req.Erasures || req.WithChain && !isFiltered && !isSearch(req) && acl.IsAuditor(v)
 }
 
 // auditPageWithProofs is like auditPage, but adds a proof for each line.
-func auditPageWithProofs(v *command.Reading, req *pb.AuditRequest, position command.ID) *pb.AuditResponse {
+func auditPageWithProofs(v *command.ReadView, req *pb.AuditRequest, position command.ID) *pb.AuditResponse {
 	res := &pb.AuditResponse{Chain: &pb.AuditChain{Auditor: acl.IsAuditor(v)}}
 	lines := audit.Erasures.Scan(v, audit.TheHead, position, false)
 	if !req.Erasures {
@@ -109,7 +109,7 @@ func lineWithProof(l *audit.Line, previousHash string, lineEntries []labelledEnt
 	for i := range lineEntries {
 		proof.Entries = append(proof.Entries, lineEntries[i].export())
 	}
-	line.PrincipalId = l.Born
+	line.PrincipalId = l.NodeID
 	if refersToJournal(l) {
 		line.Details = detailsWithEntries(l.Details, lineEntries)
 	}

@@ -99,7 +99,7 @@ func parseAuditCursor(s string) (command.ID, error) {
 // mayAuditPath completes the permission check of maySeeAudit. Callers may always list their own
 // commands, and with All, the lines that are visible to them. Other queries require Read on the path.
 // With All, the permissions Admin and Audit are accepted too.
-func mayAuditPath(v *command.Reading, req *pb.AuditRequest) error {
+func mayAuditPath(v *command.ReadView, req *pb.AuditRequest) error {
 	queried := auditedPath(req)
 	switch {
 	case req.All && (req.Account == "" || acl.IsAuditor(v)): // auditors can also query removed paths
@@ -114,7 +114,7 @@ func mayAuditPath(v *command.Reading, req *pb.AuditRequest) error {
 
 // auditStart returns the id at which the scan starts, exclusively, given the cursor, time range and
 // direction.
-func auditStart(v *command.Reading, req *pb.AuditRequest) command.ID {
+func auditStart(v *command.ReadView, req *pb.AuditRequest) command.ID {
 	start, _ := parseAuditCursor(req.Cursor)
 	if !req.NewestFirst {
 		if from := auditIDBefore(v, req.FromUnixNanos); start.Index < from.Index {
@@ -134,7 +134,7 @@ func auditStart(v *command.Reading, req *pb.AuditRequest) command.ID {
 
 // listAudit is the body of the Audit query. It returns a page of matching lines, and reports whether
 // part of the time range has been archived or dropped.
-func listAudit(v *command.Reading, req *pb.AuditRequest) (*pb.AuditResponse, error) {
+func listAudit(v *command.ReadView, req *pb.AuditRequest) (*pb.AuditResponse, error) {
 	if err := mayAuditPath(v, req); err != nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func listAudit(v *command.Reading, req *pb.AuditRequest) (*pb.AuditResponse, err
 
 // auditPage scans the lines beyond the cursor, and returns those that match the request and are visible
 // to the caller. It sets the response's cursor if a limit ends the page early.
-func auditPage(v *command.Reading, req *pb.AuditRequest, cursor command.ID) *pb.AuditResponse {
+func auditPage(v *command.ReadView, req *pb.AuditRequest, cursor command.ID) *pb.AuditResponse {
 	limit, _ := command.Lines(req.Limit)
 	principal := searchedNode(v, auditedPrincipal(req))
 	res := &pb.AuditResponse{Searched: isSearch(req)}
@@ -227,7 +227,7 @@ func (s *auditViewer) describe(l *audit.Line, level visibility) *pb.AuditLine {
 	s.addPresentNames(out, l)
 	if l.IsSalted() && s.auditor {
 		out.Number = l.Number
-		out.PrincipalId = l.Born
+		out.PrincipalId = l.NodeID
 		out.ActorIds = l.ActorIDs
 	}
 	if s.auditor || s.isOwn(l) {
@@ -276,7 +276,7 @@ func first[V any](all iter.Seq[V]) (v V, ok bool) {
 }
 
 // auditIDBefore returns an id that separates the audit lines before a time from those at or after it.
-func auditIDBefore(v *command.Reading, nanos int64) command.ID {
+func auditIDBefore(v *command.ReadView, nanos int64) command.ID {
 	if nanos <= 0 {
 		return command.ID{}
 	}

@@ -54,7 +54,7 @@ type auditViewer struct {
 	readAhead     int
 }
 
-func newAuditViewer(v *command.Reading, req *pb.AuditRequest) *auditViewer {
+func newAuditViewer(v *command.ReadView, req *pb.AuditRequest) *auditViewer {
 	s := &auditViewer{
 		accountFilter: newAccountFilter(v, Accounts),
 		redactor:      redactorFor(v),
@@ -75,17 +75,17 @@ func newAuditViewer(v *command.Reading, req *pb.AuditRequest) *auditViewer {
 	return s
 }
 
-// isOwn reports whether the caller ran the line's command. It compares unique ids (Born), so it follows
+// isOwn reports whether the caller ran the line's command. It compares unique ids (NodeID), so it follows
 // renames, and excludes earlier owners of the caller's name.
 func (s *auditViewer) isOwn(l *audit.Line) bool {
-	return authorOf(l) == s.self || (l.Born != 0 && l.Born == s.self.born)
+	return authorOf(l) == s.self || (l.NodeID != 0 && l.NodeID == s.self.nodeID)
 }
 
 // isBy reports whether a line's author matches a principal, by path or by unique id. It returns false if
 // the match would reveal a name that is hidden from the caller.
 func (s *auditViewer) isBy(l *audit.Line, principal tree.Ref) bool {
 	samePath := l.Principal == principal.Path
-	sameID := l.Born != 0 && l.Born == principal.Born
+	sameID := l.NodeID != 0 && l.NodeID == principal.NodeID
 	if !samePath && !sameID {
 		return false
 	}
@@ -147,7 +147,7 @@ func (s *auditViewer) permissionLineVisibility(l *audit.Line) visibility {
 		s.scanCost++
 		ref := tree.Ref{Path: p}
 		if i < len(l.AccountIDs) {
-			ref.Born = l.AccountIDs[i]
+			ref.NodeID = l.AccountIDs[i]
 		}
 		seesAll = seesAll && s.history.MayAsOf(ref, l.ID.Index, command.Read)
 	}

@@ -24,7 +24,7 @@ func checkInstant(what string, nanos int64) error {
 }
 
 // balance is the body of the Balance query. It returns an account's counters, now or at a past time.
-func balance(v *command.Reading, req *pb.BalanceRequest) (*pb.BalanceResponse, error) {
+func balance(v *command.ReadView, req *pb.BalanceRequest) (*pb.BalanceResponse, error) {
 	p, err := accountPath(req.Path)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func balance(v *command.Reading, req *pb.BalanceRequest) (*pb.BalanceResponse, e
 
 // boundaryAfter returns the boundary after all entries up to and including a time. Zero or a future time
 // means now.
-func boundaryAfter(v *command.Reading, nanos int64, effective bool) boundary {
+func boundaryAfter(v *command.ReadView, nanos int64, effective bool) boundary {
 	if nanos == 0 || nanos >= v.Time {
 		return boundaryAtEnd(v, effective)
 	}
@@ -90,7 +90,7 @@ func describeBalance(a *account, c *counters, scale uint8) *pb.BalanceResponse {
 	}
 }
 
-func readAccount(v *command.Reading, s string) (account, asset, error) {
+func readAccount(v *command.ReadView, s string) (account, asset, error) {
 	p, err := accountPath(s)
 	if err != nil {
 		return account{}, asset{}, err

@@ -60,7 +60,7 @@ func (e *entry) charge(r kv.Reader) *Charge {
 func (e Expense) recordForClaim(tx *command.Tx, step string, account command.ID, paidAt int64) {
 	e.Record(tx)
 	payment := command.ClaimPayment{
-		Step: step, Project: e.Project.Path, ProjectBorn: e.Project.Born, Resource: e.Resource,
+		Step: step, Project: e.Project.Path, ProjectNodeID: e.Project.NodeID, Resource: e.Resource,
 		Account: e.Account, AccountID: account, Asset: e.Asset, Amount: e.Amount.Big(), PaidAt: paidAt,
 	}
 	if e.Refund {

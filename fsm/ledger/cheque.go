@@ -24,7 +24,7 @@ type cheque struct {
 	name    string
 	account command.ID
 	asset   string
-	// writer.born is 0 for an operator, who needs no Spend permission.
+	// writer.nodeID is 0 for an operator, who needs no Spend permission.
 	writer, recipient party
 	resource          string
 	ceiling           money.Amount

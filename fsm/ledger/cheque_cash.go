@@ -176,11 +176,11 @@ func (o *operation) updateCheque(c *cheque) {
 // bounceReason returns why the cheque's writer can no longer authorize payments, if that is so.
 func (c *cheque) bounceReason(r kv.Reader, now int64) (reason fault.Phrase, bounces bool) {
 	switch {
-	case c.writer.born != 0 && c.writer != partyOf(r, c.writer.path):
+	case c.writer.nodeID != 0 && c.writer != partyOf(r, c.writer.path):
 		return fault.Phrasef("was removed or renamed"), true
-	case acl.Barred(r, tree.Ref{Path: c.writer.path, Born: c.writer.born}, c.written):
+	case acl.Barred(r, tree.Ref{Path: c.writer.path, NodeID: c.writer.nodeID}, c.written):
 		return fault.Phrasef("is disabled, or the credentials that wrote it were revoked"), true
-	case c.writer.born == 0:
+	case c.writer.nodeID == 0:
 		return fault.Phrase{}, false
 	case !acl.Permits(r, now, c.writer.path, command.Spend, accountOf(r, c.account).path):
 		return fault.Phrasef("no longer has Spend on the account"), true

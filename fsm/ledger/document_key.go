@@ -135,7 +135,7 @@ func CurrentDocumentKey(r kv.Reader) (newest DocumentKey, ok bool) {
 	return newest, ok
 }
 
-func listDocumentKeys(v *command.Reading, _ *pb.DocumentKeysRequest) (*pb.DocumentKeysResponse, error) {
+func listDocumentKeys(v *command.ReadView, _ *pb.DocumentKeysRequest) (*pb.DocumentKeysResponse, error) {
 	res := &pb.DocumentKeysResponse{}
 	all := slices.Collect(documentKeys.All(v))
 	for i, k := range all {

@@ -22,7 +22,7 @@ func maySeeDocument(_ kv.Reader, req *pb.DocumentRequest) ([]command.Need, error
 	return []command.Need{{Operation: command.Anyone, Path: path.Root}}, checkLookupID(req.Id)
 }
 
-func showDocument(v *command.Reading, req *pb.DocumentRequest) (*pb.DocumentResponse, error) {
+func showDocument(v *command.ReadView, req *pb.DocumentRequest) (*pb.DocumentResponse, error) {
 	d, ok := findDocument(v, req.Id)
 	if !ok {
 		return showPaymentReceipt(v, req.Id)
@@ -36,7 +36,7 @@ func showDocument(v *command.Reading, req *pb.DocumentRequest) (*pb.DocumentResp
 
 // describeDocument converts a document to its API message, redacted for the caller. The serving node
 // adds the signed note.
-func describeDocument(v *command.Reading, names *redactor, d *document) *pb.DocumentResponse {
+func describeDocument(v *command.ReadView, names *redactor, d *document) *pb.DocumentResponse {
 	res := &pb.DocumentResponse{
 		Id: d.name, Type: d.kind.String(), State: d.state(v, v.Time), Version: 1, Text: d.text, Hash: d.hash,
 		Index: d.id.Index, UnixNanos: d.time,
@@ -73,7 +73,7 @@ func maySeeDocuments(_ kv.Reader, req *pb.DocumentsRequest) ([]command.Need, err
 
 // listDocuments returns a page of an account's documents, oldest first. A request can instead select
 // invoices, or a subtree.
-func listDocuments(v *command.Reading, req *pb.DocumentsRequest) (*pb.DocumentsResponse, error) {
+func listDocuments(v *command.ReadView, req *pb.DocumentsRequest) (*pb.DocumentsResponse, error) {
 	if req.Invoices != nil {
 		return listInvoices(v, req)
 	}
@@ -128,7 +128,7 @@ func documentsAfter(r kv.Reader, acct *account, cursor string) (kv.Key, error) {
 // listDocumentsUnder returns a page of a subtree's documents, account by account. To avoid duplicates, a
 // document is only listed under the first of its accounts that passes the filter. The cursor holds an
 // account and the last document scanned for it.
-func listDocumentsUnder(v *command.Reading, req *pb.DocumentsRequest) (*pb.DocumentsResponse, error) {
+func listDocumentsUnder(v *command.ReadView, req *pb.DocumentsRequest) (*pb.DocumentsResponse, error) {
 	under, err := parseAccountSubtree(req.Under)
 	if err != nil {
 		return nil, err

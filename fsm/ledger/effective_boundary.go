@@ -51,7 +51,7 @@ type boundary struct {
 
 // boundaryAt returns the boundary just before a position. A position without an id stands for the time
 // p.at, in either order.
-func boundaryAt(v *command.Reading, p position, effective bool) boundary {
+func boundaryAt(v *command.ReadView, p position, effective bool) boundary {
 	b := boundary{position: p, effective: effective, journalID: p.id}
 	if p.id == (command.ID{}) {
 		b.journalID = firstIDAfter(v, p.at-1)
@@ -70,7 +70,7 @@ func boundaryAt(v *command.Reading, p position, effective bool) boundary {
 }
 
 // boundaryAtEnd returns the boundary after all entries.
-func boundaryAtEnd(v *command.Reading, effective bool) boundary {
+func boundaryAtEnd(v *command.ReadView, effective bool) boundary {
 	end := command.ID{Index: v.Index + 1}
 	b := boundary{position: position{id: end}, effective: effective, journalID: end}
 	if effective {
@@ -81,7 +81,7 @@ func boundaryAtEnd(v *command.Reading, effective bool) boundary {
 
 // firstIDAfter returns an id that splits the journal at a log time: the entries with a lower id are
 // those logged at or before it. Log time never decreases, so this is a binary search over log indexes.
-func firstIDAfter(v *command.Reading, nanos int64) command.ID {
+func firstIDAfter(v *command.ReadView, nanos int64) command.ID {
 	switch {
 	case nanos < 0:
 		return command.ID{}

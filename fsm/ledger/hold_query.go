@@ -19,7 +19,7 @@ func maySeeHold(_ kv.Reader, req *pb.HoldRequest) ([]command.Need, error) {
 	return []command.Need{{Operation: command.Anyone, Path: path.Root}}, checkLookupID(req.Id)
 }
 
-func showHold(v *command.Reading, req *pb.HoldRequest) (*pb.HoldResponse, error) {
+func showHold(v *command.ReadView, req *pb.HoldRequest) (*pb.HoldResponse, error) {
 	h, ok := findHold(v, req.Id)
 	if !ok || !relatedTo(v, &v.Caller, v.Time).toHold(&h) {
 		return nil, noHold(req.Id)
@@ -50,7 +50,7 @@ func maySeeHolds(_ kv.Reader, req *pb.HoldsRequest) ([]command.Need, error) {
 }
 
 // listHolds returns a page of an account's open holds, followed by its closed ones if requested.
-func listHolds(v *command.Reading, req *pb.HoldsRequest) (*pb.HoldsResponse, error) {
+func listHolds(v *command.ReadView, req *pb.HoldsRequest) (*pb.HoldsResponse, error) {
 	if req.Under != "" {
 		return listHoldsUnder(v, req)
 	}
@@ -83,7 +83,7 @@ func listHolds(v *command.Reading, req *pb.HoldsRequest) (*pb.HoldsResponse, err
 }
 
 // listHoldsUnder returns a page of the open holds of all accounts at and below a path.
-func listHoldsUnder(v *command.Reading, req *pb.HoldsRequest) (*pb.HoldsResponse, error) {
+func listHoldsUnder(v *command.ReadView, req *pb.HoldsRequest) (*pb.HoldsResponse, error) {
 	under, err := parseAccountSubtree(req.Under)
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func listHoldsUnder(v *command.Reading, req *pb.HoldsRequest) (*pb.HoldsResponse
 
 // openHolds returns the open holds that pass the filter, in order of expiry. complete is false if a
 // limit ended the scan. size is the number of bytes already in the response.
-func openHolds(v *command.Reading, filter *accountFilter, names *redactor, after holdExpiry, limit, size int) (all []*pb.HoldResponse, complete bool) {
+func openHolds(v *command.ReadView, filter *accountFilter, names *redactor, after holdExpiry, limit, size int) (all []*pb.HoldResponse, complete bool) {
 	hidden := 0
 	for expiry := range holdExpiries.From(v, after) {
 		if expiry == after {

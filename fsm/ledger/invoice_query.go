@@ -10,7 +10,7 @@ import (
 // listInvoices returns a page of the invoices that the caller is allowed to see. Invoices are not indexed
 // by principal, so it scans them all, at most maxScanned per page. A page can therefore be empty and
 // still have a cursor.
-func listInvoices(v *command.Reading, req *pb.DocumentsRequest) (*pb.DocumentsResponse, error) {
+func listInvoices(v *command.ReadView, req *pb.DocumentsRequest) (*pb.DocumentsResponse, error) {
 	const maxScanned = 2000
 	start, err := parseInvoiceCursor(v, req.Cursor)
 	if err != nil {
@@ -62,7 +62,7 @@ func parseInvoiceCursor(r kv.Reader, cursor string) (kv.StringKey, error) {
 // isAddressee reports whether an invoice is addressed to the caller, or to an account on which the caller
 // has Spend. It relies on the order that invoiceTerms uses: the parties are [issuer, payer] if the payer
 // is a principal, and the accounts are [receivable, revenue, payer] if it is an account.
-func isAddressee(v *command.Reading, d *document) bool {
+func isAddressee(v *command.ReadView, d *document) bool {
 	if len(d.parties) > 1 {
 		return d.parties[1].isCaller(v, &v.Caller)
 	}

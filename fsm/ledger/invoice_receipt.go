@@ -12,7 +12,7 @@ import (
 //
 // If the payee's accounts are hidden from the caller, they are left out rather than redacted, because a
 // redacted document would not be signed. The invoice's hash still ties the receipt to the issuer.
-func showPaymentReceipt(v *command.Reading, id string) (*pb.DocumentResponse, error) {
+func showPaymentReceipt(v *command.ReadView, id string) (*pb.DocumentResponse, error) {
 	payment, _ := steps.Get(v, kv.StringKey(id))
 	if payment.kind != "pay_invoice" {
 		return nil, noDocument(id)

@@ -52,7 +52,7 @@ func parseAccountSubtree(s string) (path.Path, error) {
 
 // journal returns the page of entries after the cursor, in log order. It includes an entry if one of its
 // accounts is in the requested subtree and the caller may Read that account.
-func journal(v *command.Reading, req *pb.JournalRequest) (*pb.JournalResponse, error) {
+func journal(v *command.ReadView, req *pb.JournalRequest) (*pb.JournalResponse, error) {
 	under, err := parseAccountSubtree(req.Under)
 	if err != nil {
 		return nil, err

@@ -14,7 +14,7 @@ const maxSubtreeScan = 10 * MaxStatementAccounts
 // entriesUnder iterates over the entries after an id that may involve a subtree. For a small subtree, it
 // merges the indexes of its accounts, which avoids scanning the journal. For a large one, it returns all
 // entries, so the caller must still filter them.
-func entriesUnder(v *command.Reading, under path.Path, after command.ID) iter.Seq[entry] {
+func entriesUnder(v *command.ReadView, under path.Path, after command.ID) iter.Seq[entry] {
 	ids, ok := accountsUnder(v, under)
 	if !ok {
 		return entriesAfter(v, after)
@@ -51,7 +51,7 @@ func entriesUnder(v *command.Reading, under path.Path, after command.ID) iter.Se
 
 // accountsUnder returns the accounts at and below a path, including removed ones. ok is false if there
 // are too many to read one by one.
-func accountsUnder(v *command.Reading, under path.Path) (ids []command.ID, ok bool) {
+func accountsUnder(v *command.ReadView, under path.Path) (ids []command.ID, ok bool) {
 	if under == Accounts {
 		return nil, false
 	}

@@ -18,7 +18,7 @@ const maxLookupEntries = 100_000
 
 // lookup returns the payments of the steps with the given ids, omitting those that the caller may not
 // Read.
-func lookup(v *command.Reading, req *pb.LookupRequest) (*pb.LookupResponse, error) {
+func lookup(v *command.ReadView, req *pb.LookupRequest) (*pb.LookupResponse, error) {
 	under, err := lookupPath(req)
 	if err != nil {
 		return nil, err

@@ -14,25 +14,25 @@ import (
 // change and be reused.
 type party struct {
 	path path.Path
-	// born is the unique id of the principal's node. It is 0 for a principal without a node, such as an
+	// nodeID is the unique id of the principal's node. It is 0 for a principal without a node, such as an
 	// operator, and then matches no caller.
-	born uint64
+	nodeID uint64
 }
 
-func (p *party) fields(f kv.Fields) kv.Fields { return f.Path(&p.path).Uint(&p.born) }
+func (p *party) fields(f kv.Fields) kv.Fields { return f.Path(&p.path).Uint(&p.nodeID) }
 
-// partyOf returns the party that currently has the path. born is 0 if there is none.
+// partyOf returns the party that currently has the path. nodeID is 0 if there is none.
 func partyOf(r kv.Reader, p path.Path) party {
 	named := party{path: p}
 	if n := tree.Find(r, p); n != nil {
-		named.born = n.Born
+		named.nodeID = n.NodeID
 	}
 	return named
 }
 
 // isCaller reports whether the caller is this party, even after a rename.
 func (p party) isCaller(r kv.Reader, caller *command.Caller) bool {
-	return p.born != 0 && p.born == partyOf(r, caller.Principal).born
+	return p.nodeID != 0 && p.nodeID == partyOf(r, caller.Principal).nodeID
 }
 
 // checkPrincipal validates an optional principal. Errors are prefixed with the field's name.
@@ -68,5 +68,5 @@ func (b *book) resolvePrincipal(s string) (party, error) {
 	case !identity.IsPrincipal(n):
 		return party{}, fault.Invalid.New("%s is a directory, not a principal", at)
 	}
-	return party{at, n.Born}, nil
+	return party{at, n.NodeID}, nil
 }

@@ -13,7 +13,7 @@ func maySeePeriods(kv.Reader, *pb.PeriodsRequest) ([]command.Need, error) {
 	return needs(command.Read, Accounts), nil
 }
 
-func listPeriods(v *command.Reading, _ *pb.PeriodsRequest) (*pb.PeriodsResponse, error) {
+func listPeriods(v *command.ReadView, _ *pb.PeriodsRequest) (*pb.PeriodsResponse, error) {
 	res := &pb.PeriodsResponse{}
 	names := redactorFor(v)
 	for p := range periods.All(v) {

@@ -68,7 +68,7 @@ func exportExpense(r kv.Reader, _ *personal.Person, e *Expense, out *personal.Re
 
 func eraseExpense(_ *command.Tx, p *personal.Person, e *Expense) (keep bool) {
 	p.ScrubAll(e.Day, &e.Reason)
-	if e.Person.Born == p.ID {
+	if e.Person.NodeID == p.ID {
 		e.Reason = p.ScrubAbout(e.Reason)
 	}
 	return true
@@ -116,7 +116,7 @@ func exportFailure(_ kv.Reader, _ *personal.Person, f *failure, out *personal.Re
 }
 
 func eraseFailure(_ *command.Tx, p *personal.Person, f *failure) (keep bool) {
-	f.body = eraseInBody(p, f.body, personal.UnknownTime, f.by.born == p.ID)
+	f.body = eraseInBody(p, f.body, personal.UnknownTime, f.by.nodeID == p.ID)
 	p.ScrubAll(personal.UnknownTime, &f.refusal.Message)
 	for _, key := range f.refusal.DetailKeys() {
 		f.refusal.Details[key] = p.Scrub(f.refusal.Details[key], personal.UnknownTime)
@@ -131,5 +131,5 @@ func exportDocument(_ kv.Reader, _ *personal.Person, d *document, out *personal.
 // matchesSigned reports whether p, from a hold, is the same principal as a party to a signed document.
 // Erasure puts an alias in the hold but not in the document, so an erased party is compared by id only.
 func (p party) matchesSigned(signed party) bool {
-	return p == signed || p.born == signed.born && strings.HasPrefix(p.path.Base(), personal.AliasPrefix)
+	return p == signed || p.nodeID == signed.nodeID && strings.HasPrefix(p.path.Base(), personal.AliasPrefix)
 }

@@ -31,7 +31,7 @@ func describesPerson(r kv.Reader, p *personal.Person, e *entry) bool {
 		return false
 	}
 	l, _ := first(auditLinesAfter(r, e.id))
-	return l.ID.Index == e.id.Index && p.Wrote(l.Command, l.What, l.Time, l.Born == p.ID)
+	return l.ID.Index == e.id.Index && p.Wrote(l.Command, l.What, l.Time, l.NodeID == p.ID)
 }
 
 // isDescribedByCluster reports whether another domain made the entry, such as the payment of a bill.

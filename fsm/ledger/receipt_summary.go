@@ -120,7 +120,7 @@ func issueOnce(tx *command.Tx, prefix string, body *terms) (id string, err error
 	id = summaryID(prefix, body, 0)
 	earlier, exists := findDocument(tx, id)
 	if exists && !o.related().toDocument(&earlier) {
-		id = summaryID(prefix, body, partyOf(tx, tx.Caller.Principal).born)
+		id = summaryID(prefix, body, partyOf(tx, tx.Caller.Principal).nodeID)
 		_, exists = findDocument(tx, id)
 	}
 	if exists {

@@ -19,7 +19,7 @@ type redactor struct {
 }
 
 // redactorFor returns a redactor for the caller of a query.
-func redactorFor(v *command.Reading) *redactor { return newRedactor(v, &v.Caller, v.Time) }
+func redactorFor(v *command.ReadView) *redactor { return newRedactor(v, &v.Caller, v.Time) }
 
 func newRedactor(state kv.Reader, reader *command.Caller, now int64) *redactor {
 	return &redactor{acl.NamesFor(state, reader, now), reader, state}
@@ -62,7 +62,7 @@ func (r *redactor) placeholders(d *document) map[string]string {
 	hidden := make(map[string]string)
 	for i, p := range d.parties {
 		// A payer that did not exist, or was hidden from the issuer, is only text. See payerTerm.
-		isUnlinkedPayer := d.kind == invoiceDocument && i == 1 && p.born == 0
+		isUnlinkedPayer := d.kind == invoiceDocument && i == 1 && p.nodeID == 0
 		if !isUnlinkedPayer && !r.Known(p.path) {
 			hidden[string(p.path)] = r.Of(p.path)
 		}

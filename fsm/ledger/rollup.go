@@ -24,7 +24,7 @@ type sums struct {
 }
 
 // rollUp returns the totals of a subtree's accounts for each asset, now or at a past time.
-func rollUp(v *command.Reading, req *pb.RollUpRequest) (*pb.RollUpResponse, error) {
+func rollUp(v *command.ReadView, req *pb.RollUpRequest) (*pb.RollUpResponse, error) {
 	under, err := parseAccountSubtree(req.Under)
 	if err != nil {
 		return nil, err
@@ -81,7 +81,7 @@ func maySeeTrialBalance(kv.Reader, *pb.TrialBalanceRequest) ([]command.Need, err
 	return needs(command.Read, Accounts), nil
 }
 
-func trialBalance(v *command.Reading, _ *pb.TrialBalanceRequest) (*pb.TrialBalanceResponse, error) {
+func trialBalance(v *command.ReadView, _ *pb.TrialBalanceRequest) (*pb.TrialBalanceResponse, error) {
 	res := &pb.TrialBalanceResponse{}
 	for a := range assets.All(v) {
 		res.Assets = append(res.Assets, describeTotals(&a, &a.totals, a.accounts, a.transfers, false))

@@ -56,7 +56,7 @@ func noteDeparture(tx *command.Tx, a *account) {
 // View. An account that the caller may View but not Read is an error, so that a total never silently
 // omits a visible account.
 type accountSubtree struct {
-	v     *command.Reading
+	v     *command.ReadView
 	under path.Path
 	// since is a log index. Accounts removed at or after it are included.
 	since uint64

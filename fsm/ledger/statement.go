@@ -57,7 +57,7 @@ func checkTimeRange(from, until int64) error {
 // statementPage builds one page of a statement. Like a bank statement, it lists the posted payments of
 // an account or a subtree, with a running balance.
 type statementPage struct {
-	v        *command.Reading
+	v        *command.ReadView
 	req      *pb.StatementRequest
 	accounts []account
 	asset    asset
@@ -72,7 +72,7 @@ type statementPage struct {
 }
 
 // statement is the body of the Statement query.
-func statement(v *command.Reading, req *pb.StatementRequest) (*pb.StatementResponse, error) {
+func statement(v *command.ReadView, req *pb.StatementRequest) (*pb.StatementResponse, error) {
 	cursor, err := parseStatementCursor(req)
 	if err != nil {
 		return nil, err

@@ -53,10 +53,10 @@ func TestRecordsComeBack(t *testing.T) {
 	comesBack(t, accountMetadata{account: id(1), metadata: []metadatum{{"a", "x"}, {"b", "y"}}}, (*accountMetadata).fields)
 	comesBack(t, audit.Line{
 		ID: id(1), Time: -3, Principal: "/user/a", Actors: []path.Path{"/user/b", "/user/c"}, Request: "r", Command: "ledger.op", What: "w",
-		Kind: "denied", Message: "m", Accounts: []path.Path{"/account/a"}, Entries: 5, Digest: "d", Hash: "h", Details: "e", Born: 7,
+		Kind: "denied", Message: "m", Accounts: []path.Path{"/account/a"}, Entries: 5, Digest: "d", Hash: "h", Details: "e", NodeID: 7,
 		AccountIDs: []uint64{9}, Part: 11, Changes: []audit.Change{{
-			Node: tree.Ref{Path: "/user/d", Born: 13}, Kind: "k", Name: "n", Action: "add", Audience: 2,
-			Fields: []audit.FieldChange{{Name: "f", Before: "1", After: "2"}}, Related: []tree.Ref{{Path: "/role/a", Born: 15}},
+			Node: tree.Ref{Path: "/user/d", NodeID: 13}, Kind: "k", Name: "n", Action: "add", Audience: 2,
+			Fields: []audit.FieldChange{{Name: "f", Before: "1", After: "2"}}, Related: []tree.Ref{{Path: "/role/a", NodeID: 15}},
 		}},
 		Number: 17, ActorIDs: []uint64{19, 21}, Credential: "c", Seed: "s", Salts: []string{"t"},
 		Erasure: audit.Erasure{Person: 23, From: []audit.ErasedWords{{ID: id(25), Positions: []uint32{27}}}},

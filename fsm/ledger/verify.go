@@ -20,7 +20,7 @@ import (
 )
 
 // MayVerify is a query that only checks the permission to run Verify: Read on /account.
-var MayVerify = command.DefineQuery(&Commands, "ledger.verify", mayVerify, func(v *command.Reading, _ *pb.VerifyRequest) (*pb.VerifyResponse, error) {
+var MayVerify = command.DefineQuery(&Commands, "ledger.verify", mayVerify, func(v *command.ReadView, _ *pb.VerifyRequest) (*pb.VerifyResponse, error) {
 	return &pb.VerifyResponse{Index: v.Index}, nil
 })
 
@@ -43,7 +43,7 @@ const (
 //
 // Verify calls progress periodically, and stops if that returns an error. The callback must not modify
 // or retain its argument.
-func Verify(v *command.Reading, progress func(*pb.VerifyResponse) error) (res *pb.VerifyResponse, err error) {
+func Verify(v *command.ReadView, progress func(*pb.VerifyResponse) error) (res *pb.VerifyResponse, err error) {
 	c := &verifier{
 		v:              v,
 		progress:       progress,
@@ -82,7 +82,7 @@ func Verify(v *command.Reading, progress func(*pb.VerifyResponse) error) (res *p
 // that accounts, holds and documents should have according to the journal. Later passes compare the
 // stored records with those tallies.
 type verifier struct {
-	v           *command.Reading
+	v           *command.ReadView
 	progress    func(*pb.VerifyResponse) error
 	res         *pb.VerifyResponse
 	recordsRead int

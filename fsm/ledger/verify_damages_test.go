@@ -332,13 +332,13 @@ func documentDamages() []Damage {
 		{Name: "the hash of a document", Do: ofDocument("receipt", func(d *document) { d.hash = "x" }), Want: []string{`document "receipt": its text hashes to`, `its record has the hash "x"`}},
 		{Name: "who a document names", Do: ofDocument("cheque1", func(d *document) { d.parties[1].path = "/user/x" }),
 			Want: []string{`document "cheque1": its record has the principals /user/operator#`, ` /user/x#`, `its text names [/user/operator /user/operator]`}},
-		{Name: "which of the name a document names", Do: ofDocument("cheque1", func(d *document) { d.parties[1].born-- }),
+		{Name: "which of the name a document names", Do: ofDocument("cheque1", func(d *document) { d.parties[1].nodeID-- }),
 			Want: []string{`cheque "cheque1": its writer and recipient are /user/operator#0 /user/operator#`}},
-		{Name: "which of the name a receipt names", Do: ofDocument("receipt", func(d *document) { d.parties[0].born += 1 << 32 }),
+		{Name: "which of the name a receipt names", Do: ofDocument("receipt", func(d *document) { d.parties[0].nodeID += 1 << 32 }),
 			Want: []string{`document "receipt": its record has the principals /user/operator#`}},
-		{Name: "the delegate of a receipt", Do: ofDocument("receipt", func(d *document) { d.parties[1].born-- }),
+		{Name: "the delegate of a receipt", Do: ofDocument("receipt", func(d *document) { d.parties[1].nodeID-- }),
 			Want: []string{`the delegate of its hold is /user/operator#`}},
-		{Name: "who may cash a cheque", Do: ofCheque("cheque1", func(c *cheque) { c.recipient.born++ }), Want: []string{`cheque "cheque1": its writer and recipient are`}},
+		{Name: "who may cash a cheque", Do: ofCheque("cheque1", func(c *cheque) { c.recipient.nodeID++ }), Want: []string{`cheque "cheque1": its writer and recipient are`}},
 		{Name: "who wrote a cheque", Do: ofCheque("cheque1", func(c *cheque) { c.writer.path = "/user/x" }), Want: []string{`cheque "cheque1": its writer and recipient are /user/x#0`}},
 		{Name: "an account that a document names", Do: func(tx *kv.Tx) {
 			other, _ := findDocument(tx, "exchange")

@@ -103,7 +103,7 @@ func (c *verifier) readParties(d *document, text []term) {
 			named = append(named, path.Path(t.value))
 		}
 	}
-	same := slices.EqualFunc(d.parties, named, func(p party, at path.Path) bool { return p.path == at && tree.IndexOfBirth(p.born) <= d.id.Index })
+	same := slices.EqualFunc(d.parties, named, func(p party, at path.Path) bool { return p.path == at && tree.IndexOfBirth(p.nodeID) <= d.id.Index })
 	if !same {
 		c.report("document %s: its record has the principals %s, but its text names %s", fault.Quote(d.name), formatParties(d.parties), named)
 		return
@@ -130,8 +130,8 @@ func (c *verifier) readPartiesOfCheque(d *document) {
 		return // reported by readCheques or readParties
 	}
 	author := d.parties[0]
-	if record.writer.born == 0 { // an operator, whether in the tree or not
-		author.born = 0
+	if record.writer.nodeID == 0 { // an operator, whether in the tree or not
+		author.nodeID = 0
 	}
 	if stored := []party{record.writer, record.recipient}; !slices.Equal(stored, []party{author, d.parties[1]}) {
 		c.report("cheque %s: its writer and recipient are %s, but its document names %s", fault.Quote(d.name), formatParties(stored), formatParties(d.parties))
@@ -142,7 +142,7 @@ func (c *verifier) readPartiesOfCheque(d *document) {
 func formatParties(all []party) string {
 	var b strings.Builder
 	for _, p := range all {
-		b.WriteString(string(p.path) + "#" + strconv.FormatUint(p.born, 10) + " ")
+		b.WriteString(string(p.path) + "#" + strconv.FormatUint(p.nodeID, 10) + " ")
 	}
 	return strings.TrimSpace(b.String())
 }

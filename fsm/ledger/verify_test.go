@@ -76,7 +76,7 @@ func TestVerifyCoversTheEntriesOfArchivedLines(t *testing.T) {
 }
 
 // loadBooks reads a file that TestRecordedBooksAreCurrent in machinetest has written.
-func loadBooks(t *testing.T, name string) (engine *kv.Memory, at command.Reading) {
+func loadBooks(t *testing.T, name string) (engine *kv.Memory, at command.ReadView) {
 	t.Helper()
 	content, err := os.ReadFile(filepath.Join("testdata", name))
 	if err != nil {
@@ -100,7 +100,7 @@ func loadBooks(t *testing.T, name string) (engine *kv.Memory, at command.Reading
 }
 
 // findingsIn verifies the books in an engine.
-func findingsIn(t *testing.T, engine *kv.Memory, at command.Reading) []string {
+func findingsIn(t *testing.T, engine *kv.Memory, at command.ReadView) []string {
 	t.Helper()
 	at.View = kv.Open(engine, &audit.Schema, &Schema, &tree.Schema).View()
 	defer at.View.Close()

@@ -24,7 +24,7 @@ func mayListDestinations(kv.Reader, *pb.DestinationsRequest) ([]command.Need, er
 	return []command.Need{{Operation: command.Admin, Path: path.Root}}, nil
 }
 
-func listDestinations(v *command.Reading, _ *pb.DestinationsRequest) (*pb.DestinationsResponse, error) {
+func listDestinations(v *command.ReadView, _ *pb.DestinationsRequest) (*pb.DestinationsResponse, error) {
 	res := &pb.DestinationsResponse{}
 	for d := range destinations.All(v) {
 		if !v.Caller.Operator && d.Name != Mail {
@@ -47,7 +47,7 @@ func (d *Destination) hideURL() {
 	}
 }
 
-func listMessages(v *command.Reading, req *pb.NotificationsRequest) (*pb.NotificationsResponse, error) {
+func listMessages(v *command.ReadView, req *pb.NotificationsRequest) (*pb.NotificationsResponse, error) {
 	d, err := findAsOperator(v, &v.Caller, req.Name)
 	if err != nil {
 		return nil, err

@@ -41,7 +41,7 @@ func CentreOf(r kv.Reader) *pb.CentreResponse {
 	return &pb.CentreResponse{Name: c.name, HelpAddress: c.helpAddress}
 }
 
-func showCentre(v *command.Reading, _ *pb.CentreRequest) (*pb.CentreResponse, error) {
+func showCentre(v *command.ReadView, _ *pb.CentreRequest) (*pb.CentreResponse, error) {
 	return CentreOf(v), nil
 }
 

@@ -199,7 +199,7 @@ func mayReadContact(r kv.Reader, req *pb.ContactRequest) ([]command.Need, error)
 	return []command.Need{{Operation: command.View, Path: p, OrSelf: true}}, err
 }
 
-func readContact(v *command.Reading, req *pb.ContactRequest) (*pb.ContactResponse, error) {
+func readContact(v *command.ReadView, req *pb.ContactRequest) (*pb.ContactResponse, error) {
 	p := v.Caller.Principal
 	if req.Principal != "" {
 		p, _ = identity.ParsePrincipal(req.Principal)

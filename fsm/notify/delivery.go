@@ -50,13 +50,13 @@ func (m *Message) Result(outcome statev1.Delivery_Outcome) *statev1.Delivery {
 
 // ForRecipient returns the event as the recipient of a mail may see it now, and the recipient's
 // current path. ok is false if the recipient was removed or disabled, or may not View Event.About.
-func (m *Message) ForRecipient(v *command.Reading) (e Event, to path.Path, ok bool) {
+func (m *Message) ForRecipient(v *command.ReadView) (e Event, to path.Path, ok bool) {
 	n := m.Recipient.Find(v)
 	if n == nil || identity.Disabled(v, n.Path) {
 		return e, "", false
 	}
 	if m.About != "" {
-		about := tree.Ref{Path: m.About, Born: m.aboutBorn}.Find(v)
+		about := tree.Ref{Path: m.About, NodeID: m.aboutNodeID}.Find(v)
 		if about == nil || !acl.Permits(v, v.Time, n.Path, command.View, about.Path) {
 			return e, "", false
 		}

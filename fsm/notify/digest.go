@@ -40,14 +40,14 @@ type Digest struct {
 }
 
 type warning struct {
-	event     Event
-	time      int64
-	aboutBorn uint64
+	event       Event
+	time        int64
+	aboutNodeID uint64
 }
 
 func (d *Digest) fields(f kv.Fields) kv.Fields {
 	return kv.List(f.Uint(&d.opened, &d.Omitted), &d.warnings, maxDigest, func(w *warning, f kv.Fields) kv.Fields {
-		return w.event.fields(f).Int(&w.time).Uint(&w.aboutBorn)
+		return w.event.fields(f).Int(&w.time).Uint(&w.aboutNodeID)
 	})
 }
 
@@ -56,7 +56,7 @@ func (m *Message) IsDigest() bool { return m.Digest.opened != 0 }
 
 var digestsByRecipient = kv.NewIndex(&Schema, messages, "notify/digest_by_recipient", func(m Message, add func(kv.Uint64Key)) {
 	if m.IsDigest() {
-		add(kv.Uint64Key(m.Recipient.Born))
+		add(kv.Uint64Key(m.Recipient.NodeID))
 	}
 })
 
@@ -79,7 +79,7 @@ func (d *Destination) addToDigest(tx *command.Tx, m Message, held bool) {
 	}
 	if digest, ok := find(tx, m.Recipient); ok {
 		if len(digest.Digest.warnings) < maxDigest {
-			digest.Digest.warnings = append(slices.Clone(digest.Digest.warnings), warning{m.Event, m.Time, m.aboutBorn})
+			digest.Digest.warnings = append(slices.Clone(digest.Digest.warnings), warning{m.Event, m.Time, m.aboutNodeID})
 		} else {
 			digest.Digest.Omitted++
 		}
@@ -92,7 +92,7 @@ func (d *Destination) addToDigest(tx *command.Tx, m Message, held bool) {
 		return
 	}
 	// The recipient's suppression record holds the earliest time for the next digest.
-	key := suppressionKey(tagDigest + " " + strconv.FormatUint(m.Recipient.Born, 10))
+	key := suppressionKey(tagDigest + " " + strconv.FormatUint(m.Recipient.NodeID, 10))
 	quiet, found := suppressions.Get(tx, kv.StringKey(key))
 	if found {
 		suppressionsByTime.Delete(tx.Tx, quiet)
@@ -105,7 +105,7 @@ func (d *Destination) addToDigest(tx *command.Tx, m Message, held bool) {
 // openDigest returns the recipient's last pending digest, unless the leader may have read it for sending.
 func (d *Destination) openDigest(tx *command.Tx, recipient tree.Ref) (Message, bool) {
 	before := position{queue: d.failedQueue()}
-	for m := range digestsByRecipient.Scan(tx, kv.Uint64Key(recipient.Born), before, true) {
+	for m := range digestsByRecipient.Scan(tx, kv.Uint64Key(recipient.NodeID), before, true) {
 		unsent := m.Digest.opened == tx.Index || m.attempts == 0 && m.position.due > tx.Time+digestMargin
 		return m, m.position.queue == d.queue && unsent
 	}
@@ -114,13 +114,13 @@ func (d *Destination) openDigest(tx *command.Tx, recipient tree.Ref) (Message, b
 
 // Parts returns a message for each event in this one. It returns none for a digest whose recipient has
 // opted out since it was queued.
-func (m *Message) Parts(v *command.Reading) []Message {
+func (m *Message) Parts(v *command.ReadView) []Message {
 	if m.IsDigest() && !wantsDigest(v, m.Recipient.Current(v), v.Time) {
 		return nil
 	}
 	parts := []Message{*m}
 	for _, w := range m.Digest.warnings {
-		parts = append(parts, Message{Event: w.event, Time: w.time, aboutBorn: w.aboutBorn, Recipient: m.Recipient})
+		parts = append(parts, Message{Event: w.event, Time: w.time, aboutNodeID: w.aboutNodeID, Recipient: m.Recipient})
 	}
 	return parts
 }

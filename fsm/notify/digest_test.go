@@ -23,7 +23,7 @@ func lowFunds(subject string) notify.Event {
 func (s *site) deliver() (mails [][]string, dues []int64) {
 	d, due := s.mail(0)
 	report := &statev1.RecordDeliveriesRequest{Destination: d.Name, Version: d.Version}
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		for _, m := range due {
 			var subjects []string
 			for _, part := range m.Parts(v) {

@@ -60,7 +60,7 @@ type deliveryID struct {
 	recipient uint64
 }
 
-func (m *Message) deliveryID() deliveryID { return deliveryID{m.ID, m.Recipient.Born} }
+func (m *Message) deliveryID() deliveryID { return deliveryID{m.ID, m.Recipient.NodeID} }
 
 // knownUnsent returns the messages that were still pending, and not on hold, in the state that the restore
 // replaces. It returns nil if that state does not show everything that happened since the backup.
@@ -83,7 +83,7 @@ func (m *Message) mayBeRepeat(tx *command.Tx) bool {
 	}
 	p, holds := pause.Holding(tx, heldKind)
 	// An event is new if the cluster has caught up, or if the event is about a node created after the restore.
-	if !holds || tx.Time >= p.CaughtUp() || tree.IndexOfBirth(m.aboutBorn) > p.Index {
+	if !holds || tx.Time >= p.CaughtUp() || tree.IndexOfBirth(m.aboutNodeID) > p.Index {
 		return false
 	}
 	isWarning := m.Type.isRoutine() || m.Type == AllocationEnded || m.Type == AllocationExhausted || m.Type == BudgetExhausted || m.Type == BillUnpaid
@@ -93,7 +93,7 @@ func (m *Message) mayBeRepeat(tx *command.Tx) bool {
 
 // heldDigest returns the recipient's digest that a restore holds.
 func (d *Destination) heldDigest(tx *command.Tx, recipient tree.Ref) (Message, bool) {
-	for m := range digestsByRecipient.Scan(tx, kv.Uint64Key(recipient.Born), nil, false) {
+	for m := range digestsByRecipient.Scan(tx, kv.Uint64Key(recipient.NodeID), nil, false) {
 		return m, m.position.queue == d.queue && m.position.due == heldDue
 	}
 	return Message{}, false

@@ -121,7 +121,7 @@ func Emit(tx *command.Tx, e Event) {
 	// The time keeps ids unique when a restore sets the sequence back.
 	m.ID = "msg_" + strconv.FormatInt(tx.Time, 36) + "_" + strconv.FormatUint(nextSequence(tx), 36)
 	if e.About != "" {
-		m.aboutBorn = tree.RefTo(tx, e.About).Born
+		m.aboutNodeID = tree.RefTo(tx, e.About).NodeID
 	}
 	if tx.Format >= userlimit.Format {
 		m.cause = m.findCause(tx)

@@ -73,7 +73,7 @@ var toAda = notify.Event{Type: notify.BudgetExhausted, To: []path.Path{"/user/ad
 
 // mail returns the mail destination, and its messages that are due after a delay.
 func (s *site) mail(delay int64) (d notify.Destination, due []notify.Message) {
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		d, _ = notify.FindDestination(v, notify.Mail)
 		due = d.Due(v, v.Time+delay, math.MaxInt)
 	})
@@ -205,7 +205,7 @@ func TestMailShowsWhatItsRecipientMaySeeWhenItIsSent(t *testing.T) {
 			Details: []notify.Detail{{Key: "payer", Value: "/data/y"}, {Key: "note", Value: "/data/y", Verbatim: true}}})
 		c.change(s)
 		_, due := s.mail(0)
-		s.View(func(v *command.Reading) {
+		s.View(func(v *command.ReadView) {
 			got := ""
 			if e, to, ok := due[0].ForRecipient(v); ok {
 				got = fmt.Sprintf("%s: %s, %s, %s", to, e.Subject, e.Details[0].Value, e.Details[1].Value)
@@ -307,7 +307,7 @@ func TestRequestsEmitEvents(t *testing.T) {
 	for range 4 {
 		fsmtest.Must(s.ada, request.Make, &pb.MakeRequestRequest{Command: wish})
 	}
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		got := slices.Collect(request.Approvers(v, "1", slices.Values([]path.Path{"/user/ada", "/user/admin", "/user/bob"})))
 		if !slices.Equal(got, []path.Path{"/user/admin"}) {
 			t.Errorf("approvers: got %v, want the admin", got)

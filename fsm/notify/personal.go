@@ -17,7 +17,7 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 
 func isAddressedTo(_ kv.Reader, p *personal.Person, m *Message) bool {
 	isInvitee := func(d Detail) bool { return d.Key == "address" && p.HasAddress(d.Value) }
-	return m.Recipient.Born == p.ID || m.Type == MemberInvited && slices.ContainsFunc(m.Details, isInvitee)
+	return m.Recipient.NodeID == p.ID || m.Type == MemberInvited && slices.ContainsFunc(m.Details, isInvitee)
 }
 
 func exportMessage(_ kv.Reader, _ *personal.Person, m *Message, out *personal.Record) {

@@ -30,10 +30,10 @@ type Message struct {
 	Recipient tree.Ref
 
 	position position
-	// aboutBorn is the unique id of the node at Event.About, which tells it from a later node with the same path.
-	aboutBorn uint64
-	attempts  uint32
-	lastError string
+	// aboutNodeID is the unique id of the node at Event.About, which tells it from a later node with the same path.
+	aboutNodeID uint64
+	attempts    uint32
+	lastError   string
 	// cause is the user against whose per-user limit a pending message counts. Since format 4.
 	cause userlimit.User
 	// Digest is set for a mail of routine warnings. Since format 4.
@@ -42,7 +42,7 @@ type Message struct {
 
 func (m *Message) fields(f kv.Fields) kv.Fields {
 	f = f.With(m.position.fields, m.Event.fields, m.Recipient.Fields).Text(&m.ID, &m.lastError)
-	if f = f.Int(&m.Time).Uint(&m.aboutBorn).Uint32(&m.attempts); f.End(m.cause == userlimit.User{} && m.Digest.opened == 0) {
+	if f = f.Int(&m.Time).Uint(&m.aboutNodeID).Uint32(&m.attempts); f.End(m.cause == userlimit.User{} && m.Digest.opened == 0) {
 		return f
 	}
 	if f = f.With(m.cause.Fields); f.End(m.Digest.opened == 0) {

@@ -14,8 +14,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-func workOf(m *fsmtest.Machine, query func(*command.Reading)) (work int64) {
-	m.View(func(v *command.Reading) {
+func workOf(m *fsmtest.Machine, query func(*command.ReadView)) (work int64) {
+	m.View(func(v *command.ReadView) {
 		v.Caller = command.Caller{Principal: "/user/prof", Method: command.ByCertificate}
 		v.View = v.CountingWork()
 		query(v)
@@ -28,15 +28,15 @@ func TestLookingUpAUserReadsNoOthers(t *testing.T) {
 	t.Parallel()
 	const hiro = "/user/uni/hk5699"
 	m, _, _ := newUniversity(t)
-	lookups := map[string]func(*command.Reading){
-		"a login by name": func(v *command.Reading) {
+	lookups := map[string]func(*command.ReadView){
+		"a login by name": func(v *command.ReadView) {
 			if got := source.ForLogin(v, "/user/hk5699"); got != hiro {
 				t.Errorf("a login by name: got %s, want %s", got, hiro)
 			}
 		},
 	}
 	for _, name := range []string{"HK5699", "uni/hk5699", "Hiro@uni.example", "Hiro Kato (hk5699)"} {
-		lookups[name] = func(v *command.Reading) {
+		lookups[name] = func(v *command.ReadView) {
 			answer, err := people.Find.Ask(v, &pb.FindPeopleRequest{Names: []string{name}})
 			res, _ := answer.(*pb.FindPeopleResponse)
 			if err != nil || res.Matches[0].Person.GetPath() != hiro {

@@ -91,7 +91,7 @@ type finder struct {
 	guessed int
 }
 
-func find(v *command.Reading, req *pb.FindPeopleRequest) (*pb.FindPeopleResponse, error) {
+func find(v *command.ReadView, req *pb.FindPeopleRequest) (*pb.FindPeopleResponse, error) {
 	f := &finder{directory: directoryFor(v), byLogin: map[string][]user{}, byAddress: map[string][]user{}}
 	for _, name := range req.Names {
 		f.names = append(f.names, parseWanted(name))

@@ -42,11 +42,11 @@ type user struct {
 
 // directory is the users as the caller of a query may see them.
 type directory struct {
-	v       *command.Reading
+	v       *command.ReadView
 	mayView func(path.Path) bool
 }
 
-func directoryFor(v *command.Reading) *directory {
+func directoryFor(v *command.ReadView) *directory {
 	return &directory{v: v, mayView: acl.MayOne(v, &v.Caller, v.Time, command.View)}
 }
 

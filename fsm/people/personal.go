@@ -11,10 +11,10 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 	personal.Named("terms of use", termsTable),
 	personal.For(acceptances, personal.Rule[acceptance]{
 		Kind: "terms of use",
-		Owns: func(_ kv.Reader, p *personal.Person, a *acceptance) bool { return a.born == p.ID },
+		Owns: func(_ kv.Reader, p *personal.Person, a *acceptance) bool { return a.nodeID == p.ID },
 		Export: func(_ kv.Reader, _ *personal.Person, a *acceptance, out *personal.Record) {
 			out.Number("version", a.version).Time("accepted", a.at)
 		},
-		Erase: func(_ *command.Tx, p *personal.Person, a *acceptance) bool { return a.born != p.ID },
+		Erase: func(_ *command.Tx, p *personal.Person, a *acceptance) bool { return a.nodeID != p.ID },
 	}),
 }}

@@ -31,7 +31,7 @@ func maySearch(r kv.Reader, req *pb.SearchPeopleRequest) ([]command.Need, error)
 	return []command.Need{{Operation: command.View, Path: under}}, err
 }
 
-func search(v *command.Reading, req *pb.SearchPeopleRequest) (*pb.SearchPeopleResponse, error) {
+func search(v *command.ReadView, req *pb.SearchPeopleRequest) (*pb.SearchPeopleResponse, error) {
 	limit, err := command.Lines(req.Limit)
 	if err != nil {
 		return nil, err

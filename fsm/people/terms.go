@@ -38,19 +38,19 @@ func (t *terms) fields(f kv.Fields) kv.Fields {
 }
 
 // acceptance records the newest version that a user has accepted. The audit log has the earlier ones. The record
-// remains after the user is removed, but cannot apply to a namesake, because born, the user's id, is never reused.
+// remains after the user is removed, but cannot apply to a namesake, because nodeID, the user's id, is never reused.
 type acceptance struct {
-	born, version uint64
-	at            int64
+	nodeID, version uint64
+	at              int64
 }
 
-func (a *acceptance) fields(f kv.Fields) kv.Fields { return f.Uint(&a.born, &a.version).Int(&a.at) }
+func (a *acceptance) fields(f kv.Fields) kv.Fields { return f.Uint(&a.nodeID, &a.version).Int(&a.at) }
 
 const theTerms = kv.StringKey("terms")
 
 var (
 	termsTable  = kv.NewTable(&Schema, "people/terms", (*terms).fields, func(terms) kv.StringKey { return theTerms }, kv.Resident)
-	acceptances = kv.NewTable(&Schema, "people/acceptance", (*acceptance).fields, func(a acceptance) kv.Uint64Key { return kv.Uint64Key(a.born) }, 0)
+	acceptances = kv.NewTable(&Schema, "people/acceptance", (*acceptance).fields, func(a acceptance) kv.Uint64Key { return kv.Uint64Key(a.nodeID) }, 0)
 )
 
 func isUser(n *tree.Node) bool { return identity.IsPrincipal(n) && n.Path.Under(tree.Users) }
@@ -113,8 +113,8 @@ func acceptTerms(tx *command.Tx, req *pb.AcceptTermsRequest) (*pb.AcceptTermsRes
 	case req.Version != current.version:
 		return nil, fault.Conflict.New("the terms of use have changed since you read them: read them again")
 	}
-	if earlier, _ := acceptances.Get(tx, kv.Uint64Key(n.Born)); earlier.version != current.version {
-		acceptances.Put(tx.Tx, acceptance{n.Born, current.version, tx.Time})
+	if earlier, _ := acceptances.Get(tx, kv.Uint64Key(n.NodeID)); earlier.version != current.version {
+		acceptances.Put(tx.Tx, acceptance{n.NodeID, current.version, tx.Time})
 	}
 	tx.Note(command.NoteOn("record the consent of", string(n.Path)))
 	return &pb.AcceptTermsResponse{Index: tx.Index}, nil
@@ -137,7 +137,7 @@ func mayReadTerms(r kv.Reader, req *pb.TermsRequest) ([]command.Need, error) {
 	return []command.Need{{Operation: command.Read, Path: p, OrSelf: true}}, err
 }
 
-func readTerms(v *command.Reading, req *pb.TermsRequest) (*pb.TermsResponse, error) {
+func readTerms(v *command.ReadView, req *pb.TermsRequest) (*pb.TermsResponse, error) {
 	current, exists := termsTable.Get(v, theTerms)
 	res := &pb.TermsResponse{Version: current.version, ChangedUnixNanos: current.changed}
 	if !req.WithoutText {
@@ -154,7 +154,7 @@ func readTerms(v *command.Reading, req *pb.TermsRequest) (*pb.TermsResponse, err
 	if !exists || !isUser(n) {
 		return res, nil
 	}
-	if a, _ := acceptances.Get(v, kv.Uint64Key(n.Born)); a.version == current.version {
+	if a, _ := acceptances.Get(v, kv.Uint64Key(n.NodeID)); a.version == current.version {
 		res.AcceptedUnixNanos = a.at
 	} else {
 		res.Pending = asked

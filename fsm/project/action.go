@@ -198,7 +198,7 @@ func maySeeActions(_ kv.Reader, req *pb.ActionsRequest) ([]command.Need, error) 
 	return command.Public(nil, req)
 }
 
-func listActions(v *command.Reading, req *pb.ActionsRequest) (*pb.ActionsResponse, error) {
+func listActions(v *command.ReadView, req *pb.ActionsRequest) (*pb.ActionsResponse, error) {
 	res := &pb.ActionsResponse{}
 	for a := range actions.All(v) {
 		if req.Service != "" && !strings.HasPrefix(a.name, req.Service+"/") {
@@ -215,7 +215,7 @@ func listActions(v *command.Reading, req *pb.ActionsRequest) (*pb.ActionsRespons
 
 // checkActions is the body of May. It reports whether a principal has access to a project, and may perform
 // each of the requested actions.
-func checkActions(v *command.Reading, req *pb.MayRequest) (*pb.MayResponse, error) {
+func checkActions(v *command.ReadView, req *pb.MayRequest) (*pb.MayResponse, error) {
 	p, err := parseProject(req.Project)
 	if err != nil {
 		return nil, err
@@ -261,7 +261,7 @@ func checkActions(v *command.Reading, req *pb.MayRequest) (*pb.MayResponse, erro
 // resolveSubject returns the principal that a May request is about, and checks that the caller may ask.
 // Asking about oneself requires View on the project. Asking about somebody else also requires Read on them,
 // or instead Meter on the resource if the request names one.
-func resolveSubject(v *command.Reading, req *pb.MayRequest, project path.Path) (Person, error) {
+func resolveSubject(v *command.ReadView, req *pb.MayRequest, project path.Path) (Person, error) {
 	needs := []command.Need{{Operation: command.View, Path: project}}
 	if req.Principal == "" || req.Principal == string(v.Caller.Principal) {
 		return CallerIn(v, &v.Caller, project, v.Time), acl.Allow(v, &v.Caller, v.Time, needs)

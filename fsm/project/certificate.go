@@ -34,7 +34,7 @@ var Certificates = command.DefineQuery(&Commands, "project.certificates", maySee
 type Certificate struct {
 	// Serial has the expiry time in its prefix, so certificates are sorted by expiry.
 	Serial string
-	// Project and Holder are node ids (tree.Node.Born). Principal is the holder's path in the certificate.
+	// Project and Holder are node ids (tree.Node.NodeID). Principal is the holder's path in the certificate.
 	Project, Holder  uint64
 	Principal        path.Path
 	Created, Expires int64
@@ -50,7 +50,7 @@ var certificates = kv.NewTable(&Schema, "project/certificate", (*Certificate).fi
 	func(c Certificate) kv.StringKey { return kv.StringKey(c.Serial) }, 0)
 
 var (
-	certificatesIn = kv.NewIndex(&Schema, certificates, "project/certificate_in", func(c Certificate, add func(nodeID)) { add(nodeID(c.Project)) })
+	certificatesIn = kv.NewIndex(&Schema, certificates, "project/certificate_in", func(c Certificate, add func(nodeKey)) { add(nodeKey(c.Project)) })
 	certificatesOf = kv.NewIndex(&Schema, certificates, "project/certificate_of", func(c Certificate, add func(path.Path)) { add(c.Principal) })
 )
 
@@ -132,13 +132,13 @@ func issueCertificate(tx *command.Tx, req *pb.IssueCertificateRequest) (*pb.Issu
 			return nil, err
 		}
 	}
-	cert := Certificate{Project: projectNode.Born, Holder: holderNode.Born, Principal: principal, Created: tx.Time, Expires: tx.Time + lifetime*1e9}
+	cert := Certificate{Project: projectNode.NodeID, Holder: holderNode.NodeID, Principal: principal, Created: tx.Time, Expires: tx.Time + lifetime*1e9}
 	if err := identity.MayIssue(tx, principal, cert.Expires); err != nil {
 		return nil, err
 	}
 	// The authority's key may be older than this state. Hashing in the time keeps the serial distinct from
 	// those that other states issued with that key.
-	seed := kv.AppendUint(nil, projectNode.Born)
+	seed := kv.AppendUint(nil, projectNode.NodeID)
 	seed = kv.AppendInt(seed, tx.Time)
 	seed = command.AppendID(seed, tx.NewID())
 	hash := sha256.Sum256(seed)
@@ -166,7 +166,7 @@ func pruneCertificates(tx *command.Tx) {
 func unexpiredCertificates(r kv.Reader, projectNode *tree.Node, principal path.Path, now int64) iter.Seq[Certificate] {
 	return func(yield func(Certificate) bool) {
 		for c := range certificatesOf.Scan(r, principal, nil, false) {
-			if c.Project == projectNode.Born && c.Expires > now && !yield(c) {
+			if c.Project == projectNode.NodeID && c.Expires > now && !yield(c) {
 				return
 			}
 		}
@@ -175,19 +175,19 @@ func unexpiredCertificates(r kv.Reader, projectNode *tree.Node, principal path.P
 
 // revocation revokes all certificates of a project that were issued up to the log time at.
 type revocation struct {
-	project nodeID
+	project nodeKey
 	at      int64
 }
 
 func (r *revocation) fields(f kv.Fields) kv.Fields { return f.Uint((*uint64)(&r.project)).Int(&r.at) }
 
 var revocations = kv.NewTable(&Schema, "project/certificates_revoked", (*revocation).fields,
-	func(r revocation) nodeID { return r.project }, 0)
+	func(r revocation) nodeKey { return r.project }, 0)
 
 // RevokedAt reports whether and when the certificate was revoked: individually, with all those of its project,
 // or because its holder was revoked or disabled. If the holder was removed or renamed, at is the time of issue.
 func (c *Certificate) RevokedAt(r kv.Reader) (at int64, revoked bool) {
-	projectWide, _ := revocations.Get(r, nodeID(c.Project))
+	projectWide, _ := revocations.Get(r, nodeKey(c.Project))
 	causes := []int64{c.Revoked, projectWide.at, identity.RevokedAt(r, c.Principal), identity.DisabledAt(r, c.Principal)}
 	for _, at := range causes {
 		// A cause revokes only the certificates that existed at its time. A time of 0 means that it never occurred.
@@ -201,7 +201,7 @@ func (c *Certificate) RevokedAt(r kv.Reader) (at int64, revoked bool) {
 // hasHolder reports whether the holder still has the name that is in the certificate.
 func (c *Certificate) hasHolder(r kv.Reader) bool {
 	n := tree.Find(r, c.Principal)
-	return n != nil && n.Born == c.Holder
+	return n != nil && n.NodeID == c.Holder
 }
 
 func mayRevokeCertificates(_ kv.Reader, req *pb.RevokeCertificatesRequest) ([]command.Need, error) {
@@ -231,7 +231,7 @@ func revokeCertificates(tx *command.Tx, req *pb.RevokeCertificatesRequest) (*pb.
 	if err := acl.Allow(tx, &tx.Caller, tx.Time, []command.Need{{Operation: command.Admin, Path: p}}); err != nil {
 		return nil, err
 	}
-	revocations.Put(tx.Tx, revocation{nodeID(tree.Find(tx, p).Born), tx.Time})
+	revocations.Put(tx.Tx, revocation{nodeKey(tree.Find(tx, p).NodeID), tx.Time})
 	return res, nil
 }
 
@@ -245,7 +245,7 @@ func revokeSerial(tx *command.Tx, req *pb.RevokeCertificatesRequest) error {
 	principal, _ := path.Parse(req.Principal)
 	projectNode := tree.Find(tx, p)
 	c := certificates.Ref(tx, kv.StringKey(strings.ToUpper(req.Serial)))
-	isInProject := projectNode != nil && c != nil && c.Project == projectNode.Born
+	isInProject := projectNode != nil && c != nil && c.Project == projectNode.NodeID
 	if !isInProject || (req.Principal != "" && principal != c.Principal) {
 		return notFound
 	}
@@ -288,7 +288,7 @@ func maySeeCertificates(_ kv.Reader, req *pb.CertificatesRequest) ([]command.Nee
 	return requireView(req.Project)
 }
 
-func listCertificates(v *command.Reading, req *pb.CertificatesRequest) (*pb.CertificatesResponse, error) {
+func listCertificates(v *command.ReadView, req *pb.CertificatesRequest) (*pb.CertificatesResponse, error) {
 	p, principal, err := resolveHolder(v, &v.Caller, v.Time, req.Project, req.Principal)
 	if err != nil {
 		return nil, err
@@ -316,9 +316,9 @@ func CertificateNamed(r kv.Reader, serial string) (Certificate, bool) {
 
 // Revoked yields the entries of a project's revocation list: the serial and the revocation time of each
 // revoked certificate that has not expired.
-func Revoked(v *command.Reading, authority Authority) iter.Seq2[string, int64] {
+func Revoked(v *command.ReadView, authority Authority) iter.Seq2[string, int64] {
 	return func(yield func(string, int64) bool) {
-		for c := range certificatesIn.Scan(v, nodeID(authority.Born), nil, false) {
+		for c := range certificatesIn.Scan(v, nodeKey(authority.NodeID), nil, false) {
 			if c.Expires <= v.Time {
 				continue
 			}
@@ -332,7 +332,7 @@ func Revoked(v *command.Reading, authority Authority) iter.Seq2[string, int64] {
 // Authority identifies a project's certificate authority. A later project at the same path has a different one.
 type Authority struct {
 	Path    path.Path
-	Born    uint64
+	NodeID  uint64
 	Created int64
 }
 
@@ -346,7 +346,7 @@ func AuthorityOf(r kv.Reader, name string) (Authority, error) {
 	if err != nil {
 		return Authority{}, err
 	}
-	return Authority{Path: p, Born: tree.Find(r, p).Born, Created: proj.created}, nil
+	return Authority{Path: p, NodeID: tree.Find(r, p).NodeID, Created: proj.created}, nil
 }
 
 // PublishedAuthority is AuthorityOf for anonymous callers, who must not learn which projects exist.
@@ -397,7 +397,7 @@ func noteRevokeCertificates(req *pb.RevokeCertificatesRequest) *command.Note {
 }
 
 // CountCertificates returns the number of certificates that are neither expired nor revoked.
-func CountCertificates(v *command.Reading) (n uint64) {
+func CountCertificates(v *command.ReadView) (n uint64) {
 	for c := range certificates.All(v) {
 		if _, revoked := c.RevokedAt(v); !revoked && v.Time < c.Expires {
 			n++

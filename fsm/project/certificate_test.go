@@ -47,7 +47,7 @@ func (w *world) mustIssue(principal string, lifetime time.Duration) string {
 // wantRevoked wants these serials on the revocation list of physics.
 func (w *world) wantRevoked(when string, want ...string) {
 	w.t.Helper()
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		of, err := project.AuthorityOf(v, physics)
 		if err != nil {
 			w.t.Fatal(err)

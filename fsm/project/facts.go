@@ -23,7 +23,7 @@ var _ = facts.Watch(archivals, func(_ kv.Reader, a *archival, s *facts.Set) {
 }).Omit(facts.InLine, "at", "by")
 
 var _ = facts.Watch(levelTable, func(_ kv.Reader, l *nodeLevels, s *facts.Set) {
-	s.Add(facts.WithID(l.born), "security levels", "").Text("levels", l.levels.String()).Time("until", l.ends).Text("evidence", l.evidence)
+	s.Add(facts.WithID(l.nodeID), "security levels", "").Text("levels", l.levels.String()).Time("until", l.ends).Text("evidence", l.evidence)
 })
 
 var _ = facts.Watch(actions, func(_ kv.Reader, a *action, s *facts.Set) {
@@ -77,8 +77,8 @@ func (p *Payer) addFacts(o *facts.Object) {
 		shares = append(shares, formatShare(share))
 	}
 	o.List("accounts", accounts).List("shares", shares).Time("until", p.Until)
-	if p.Most != money.Max {
-		o.Text("monthly_budget", p.Most.Format(p.Scale)+" "+p.Asset)
+	if p.MonthlyBudget != money.Max {
+		o.Text("monthly_budget", p.MonthlyBudget.Format(p.Scale)+" "+p.Asset)
 	}
 }
 
@@ -101,7 +101,7 @@ var _ = facts.Watch(fieldSets, func(_ kv.Reader, set *fieldSet, s *facts.Set) {
 
 var _ = facts.Watch(valueTable, func(r kv.Reader, row *fieldValues, s *facts.Set) {
 	set := definedFields(r)
-	o := s.Add(facts.WithID(row.born), "fields", "")
+	o := s.Add(facts.WithID(row.nodeID), "fields", "")
 	for _, value := range row.values {
 		if i := slices.IndexFunc(set.all, func(def fieldDefinition) bool { return def.id == value.field }); i >= 0 {
 			o.Text(set.all[i].name, value.text)

@@ -55,7 +55,7 @@ func (s *fieldSet) fields(f kv.Fields) kv.Fields {
 	})
 }
 
-var fieldSets = kv.NewTable(&Schema, "project/field", (*fieldSet).fields, func(fieldSet) nodeID { return 0 }, kv.Resident)
+var fieldSets = kv.NewTable(&Schema, "project/field", (*fieldSet).fields, func(fieldSet) nodeKey { return 0 }, kv.Resident)
 
 // definedFields returns the stored definitions, or the built-in ones if none were ever changed.
 func definedFields(r kv.Reader) fieldSet {
@@ -158,7 +158,7 @@ func notePutField(req *pb.PutFieldRequest) *command.Note {
 	return newNote("define the project field "+req.Name, string(tree.Projects))
 }
 
-func listFields(v *command.Reading, _ *pb.FieldsRequest) (*pb.FieldsResponse, error) {
+func listFields(v *command.ReadView, _ *pb.FieldsRequest) (*pb.FieldsResponse, error) {
 	res := &pb.FieldsResponse{}
 	for _, def := range definedFields(v).all {
 		res.Fields = append(res.Fields, &pb.ProjectFieldDefinition{Name: def.name, Label: def.label, Choices: slices.Clone(def.choices)})

@@ -14,9 +14,9 @@ import (
 	"acquired/proto/fault"
 )
 
-// fieldValues holds the fields that one project has filled in. born is the project's id.
+// fieldValues holds the fields that one project has filled in. nodeID is the project's id.
 type fieldValues struct {
-	born   uint64
+	nodeID uint64
 	values []fieldValue
 }
 
@@ -26,12 +26,12 @@ type fieldValue struct {
 }
 
 func (v *fieldValues) fields(f kv.Fields) kv.Fields {
-	return kv.List(f.Uint(&v.born), &v.values, awardField+maxSiteFields, func(value *fieldValue, f kv.Fields) kv.Fields {
+	return kv.List(f.Uint(&v.nodeID), &v.values, awardField+maxSiteFields, func(value *fieldValue, f kv.Fields) kv.Fields {
 		return f.Uint(&value.field).Text(&value.text)
 	})
 }
 
-var valueTable = kv.NewTable(&Schema, "project/field_value", (*fieldValues).fields, func(v fieldValues) nodeID { return nodeID(v.born) }, kv.Resident)
+var valueTable = kv.NewTable(&Schema, "project/field_value", (*fieldValues).fields, func(v fieldValues) nodeKey { return nodeKey(v.nodeID) }, kv.Resident)
 
 func (v *fieldValues) text(field uint64) string {
 	for _, value := range v.values {
@@ -66,8 +66,8 @@ func setValues(tx *command.Tx, p path.Path, fields []*pb.ProjectField) error {
 		return nil
 	}
 	set := definedFields(tx)
-	born := tree.Find(tx, p).Born
-	before, _ := valueTable.Get(tx, nodeID(born))
+	nodeID := tree.Find(tx, p).NodeID
+	before, _ := valueTable.Get(tx, nodeKey(nodeID))
 	texts := make([]string, len(set.all))
 	for i, def := range set.all {
 		texts[i] = before.text(def.id)
@@ -85,7 +85,7 @@ func setValues(tx *command.Tx, p path.Path, fields []*pb.ProjectField) error {
 			return err
 		}
 	}
-	after := fieldValues{born: born}
+	after := fieldValues{nodeID: nodeID}
 	for i, def := range set.all {
 		if texts[i] != "" {
 			after.values = append(after.values, fieldValue{def.id, texts[i]})
@@ -97,7 +97,7 @@ func setValues(tx *command.Tx, p path.Path, fields []*pb.ProjectField) error {
 
 func (v *fieldValues) store(tx *command.Tx) {
 	if len(v.values) == 0 {
-		valueTable.Delete(tx.Tx, nodeID(v.born))
+		valueTable.Delete(tx.Tx, nodeKey(v.nodeID))
 		return
 	}
 	valueTable.Put(tx.Tx, *v)
@@ -116,7 +116,7 @@ func (def *fieldDefinition) matchChoice(value string) (string, error) {
 
 // DepartmentOf returns the department of a project, or else that of its nearest ancestor that has one.
 func DepartmentOf(r kv.Reader, ref tree.Ref) string {
-	own, _ := valueTable.Get(r, nodeID(ref.Born))
+	own, _ := valueTable.Get(r, nodeKey(ref.NodeID))
 	department := own.text(departmentField)
 	if department != "" || ref.Find(r) == nil || !tree.IsProject(ref.Path.Parent()) {
 		return department
@@ -126,7 +126,7 @@ func DepartmentOf(r kv.Reader, ref tree.Ref) string {
 
 // FieldsOf returns the fields of a project that have a value.
 func FieldsOf(r kv.Reader, ref tree.Ref) (filled []*pb.ProjectField) {
-	own, _ := valueTable.Get(r, nodeID(ref.Born))
+	own, _ := valueTable.Get(r, nodeKey(ref.NodeID))
 	for _, def := range definedFields(r).all {
 		text := own.text(def.id)
 		if def.id == departmentField {
@@ -154,15 +154,15 @@ func DetailsOf(r kv.Reader, ref tree.Ref) *pb.ProjectDetails {
 // RetireFields must be called when a project is removed. If the project has usage on record (hasHistory), its
 // fields are kept, including an inherited department. Otherwise they are deleted.
 func RetireFields(tx *command.Tx, ref tree.Ref, hasHistory bool) {
-	own, _ := valueTable.Get(tx, nodeID(ref.Born))
-	own.born = ref.Born
+	own, _ := valueTable.Get(tx, nodeKey(ref.NodeID))
+	own.nodeID = ref.NodeID
 	if department := DepartmentOf(tx, ref); department != own.text(departmentField) {
 		own.values = append([]fieldValue{{departmentField, department}}, own.values...)
 	}
 	if !hasHistory {
 		own.values = nil
 	}
-	if len(own.values) > 0 || valueTable.Ref(tx, nodeID(ref.Born)) != nil {
+	if len(own.values) > 0 || valueTable.Ref(tx, nodeKey(ref.NodeID)) != nil {
 		own.store(tx)
 	}
 }

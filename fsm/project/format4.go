@@ -16,7 +16,7 @@ import (
 // beginFormat4 adds a payer, which replaces all others from its start on, and returns that start.
 func (p *payersOf) beginFormat4(next Payer, now int64) (from int64, err error) {
 	if last := len(p.all) - 1; last >= 0 && next.From == 0 && p.all[last].at(now) && p.all[last].differsOnlyInBudget(&next) {
-		p.all[last].Most = next.Most // a budget is for a whole month, and a script may set it every hour
+		p.all[last].MonthlyBudget = next.MonthlyBudget // a budget is for a whole month, and a script may set it every hour
 		return p.all[last].From, nil
 	}
 	next.From, next.Created = cmp.Or(next.From, defaultStart(p.all, now)), now

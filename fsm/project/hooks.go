@@ -40,14 +40,14 @@ func onRename(tx *command.Tx, from, to path.Path) error {
 }
 
 func onRemove(tx *command.Tx, p path.Path) {
-	levelTable.Delete(tx.Tx, nodeID(tree.Find(tx, p).Born))
+	levelTable.Delete(tx.Tx, nodeKey(tree.Find(tx, p).NodeID))
 	if tx.Format >= 3 && tree.IsProject(p) {
-		revokeAll(tx, certificatesIn.Scan(tx, nodeID(tree.Find(tx, p).Born), nil, false))
+		revokeAll(tx, certificatesIn.Scan(tx, nodeKey(tree.Find(tx, p).NodeID), nil, false))
 	}
 	if tx.Format >= 4 && (tree.IsProject(p) || identity.IsPrincipalPath(p)) {
 		n := tree.Find(tx, p)
 		forgetMembershipsOf(tx, n)
-		inviterDays.Delete(tx.Tx, nodeID(n.Born))
+		inviterDays.Delete(tx.Tx, nodeKey(n.NodeID))
 	}
 	if tx.Format >= 4 && tree.IsProject(p) {
 		forgetInvitationsIn(tx, p)

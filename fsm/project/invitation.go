@@ -175,7 +175,7 @@ func validInvitation(r kv.Reader, id string, now int64) (invitation, error) {
 	return inv, nil
 }
 
-func showInvitation(v *command.Reading, req *statev1.InvitationId) (*pb.Invitation, error) {
+func showInvitation(v *command.ReadView, req *statev1.InvitationId) (*pb.Invitation, error) {
 	inv, err := validInvitation(v, req.Id, v.Time)
 	if err != nil {
 		return nil, err
@@ -183,7 +183,7 @@ func showInvitation(v *command.Reading, req *statev1.InvitationId) (*pb.Invitati
 	return inv.describe(v), nil
 }
 
-func (inv invitation) describe(v *command.Reading) *pb.Invitation {
+func (inv invitation) describe(v *command.ReadView) *pb.Invitation {
 	proj, _ := projects.Get(v, inv.project)
 	shown := &pb.Invitation{
 		Project: string(inv.project), ProjectTitle: proj.title, Address: inv.address, InvitedBy: string(inv.inviter.Current(v)),
@@ -201,13 +201,13 @@ func maySeeLink(_ kv.Reader, req *pb.InvitationLinkRequest) ([]command.Need, err
 
 // ownInvitation answers only the inviter and operators. Otherwise a deputy could collect other people's codes,
 // and use them after being removed.
-func ownInvitation(v *command.Reading, req *pb.InvitationLinkRequest) (*statev1.InvitationId, error) {
+func ownInvitation(v *command.ReadView, req *pb.InvitationLinkRequest) (*statev1.InvitationId, error) {
 	p, _ := parseProject(req.Project)
 	inv, ok := invitationTo(v, p, req.Address)
 	if !ok {
 		return nil, noInvitationTo(v, p, req.Address)
 	}
-	isInviter := !inv.byOperator && inv.inviter.Born == tree.RefTo(v, v.Caller.Principal).Born
+	isInviter := !inv.byOperator && inv.inviter.NodeID == tree.RefTo(v, v.Caller.Principal).NodeID
 	if !isInviter && !v.Caller.Operator {
 		return nil, fault.Conflict.New("somebody else invited %s, and only they can see the link: invite the address again for a link of your own", inv.address)
 	}
@@ -215,7 +215,7 @@ func ownInvitation(v *command.Reading, req *pb.InvitationLinkRequest) (*statev1.
 }
 
 // CountInvitations returns how many invitations are open.
-func CountInvitations(v *command.Reading) (n uint64) {
+func CountInvitations(v *command.ReadView) (n uint64) {
 	for range invitations.All(v) {
 		n++
 	}
@@ -242,7 +242,7 @@ func recordAcceptance(tx *command.Tx, req *statev1.InvitationId) (*pb.AcceptInvi
 	switch {
 	case !identity.IsPrincipal(n) || !principal.Under(tree.Users):
 		return nil, fault.Conflict.New("only a user can accept an invitation, and %s is not one", principal)
-	case n.Born == inv.inviter.Born:
+	case n.NodeID == inv.inviter.NodeID:
 		return nil, fault.Conflict.New("this is your own invitation: pass its link on to %s", inv.address)
 	}
 	if err := CheckNotArchived(tx, inv.project); err != nil {
@@ -319,7 +319,7 @@ func mayListInvitations(_ kv.Reader, req *pb.InvitationsRequest) ([]command.Need
 	return requireAdmin(req.Project)
 }
 
-func listInvitations(v *command.Reading, req *pb.InvitationsRequest) (*pb.InvitationsResponse, error) {
+func listInvitations(v *command.ReadView, req *pb.InvitationsRequest) (*pb.InvitationsResponse, error) {
 	p, _ := parseProject(req.Project)
 	if _, err := findProject(v, p); err != nil {
 		return nil, err

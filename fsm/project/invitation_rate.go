@@ -39,7 +39,7 @@ func (d *inviterDay) fields(f kv.Fields) kv.Fields {
 	})
 }
 
-var inviterDays = kv.NewTable(&Schema, "project/inviter_day", (*inviterDay).fields, func(d inviterDay) nodeID { return nodeID(d.inviter) }, 0)
+var inviterDays = kv.NewTable(&Schema, "project/inviter_day", (*inviterDay).fields, func(d inviterDay) nodeKey { return nodeKey(d.inviter) }, 0)
 
 // chargeDailyLimits counts new invitations towards the caller's daily limits, and fails if they exceed one. An
 // invitation that is repeated on the same day does not count, because it is not mailed again.
@@ -47,8 +47,8 @@ func chargeDailyLimits(tx *command.Tx, created []invitation) error {
 	if tx.Caller.Operator {
 		return nil
 	}
-	today := inviterDay{inviter: tree.RefTo(tx, tx.Caller.Principal).Born, ends: calendar.NextDay(tx.Time)}
-	if stored, _ := inviterDays.Get(tx, nodeID(today.inviter)); stored.ends == today.ends {
+	today := inviterDay{inviter: tree.RefTo(tx, tx.Caller.Principal).NodeID, ends: calendar.NextDay(tx.Time)}
+	if stored, _ := inviterDays.Get(tx, nodeKey(today.inviter)); stored.ends == today.ends {
 		today.sent = slices.Clone(stored.sent)
 	}
 	counted := make(map[command.ID]bool)

@@ -65,9 +65,9 @@ func (l Levels) lowest(other Levels) Levels {
 	return Levels{min(l[0], other[0]), min(l[1], other[1]), min(l[2], other[2])}
 }
 
-// nodeLevels holds the levels that are set on the node with the id born.
+// nodeLevels holds the levels that are set on the node with the id nodeID.
 type nodeLevels struct {
-	born   uint64
+	nodeID uint64
 	levels Levels
 	// ends is when the certification expires, or 0 for never.
 	ends     int64
@@ -75,23 +75,23 @@ type nodeLevels struct {
 }
 
 func (l *nodeLevels) fields(f kv.Fields) kv.Fields {
-	return f.Uint(&l.born).With(l.levels.Fields).Int(&l.ends).Text(&l.evidence)
+	return f.Uint(&l.nodeID).With(l.levels.Fields).Int(&l.ends).Text(&l.evidence)
 }
 
-// nodeID is the unique id of a node (tree.Node.Born), as a key.
-type nodeID uint64
+// nodeKey is the unique id of a node (tree.Node.NodeID), as a key.
+type nodeKey uint64
 
 // AppendKey implements kv.Key.
-func (b nodeID) AppendKey(key []byte) []byte { return kv.AppendUint64Key(key, uint64(b)) }
+func (b nodeKey) AppendKey(key []byte) []byte { return kv.AppendUint64Key(key, uint64(b)) }
 
 var levelTable = kv.NewTable(&Schema, "project/level", (*nodeLevels).fields,
-	func(l nodeLevels) nodeID { return nodeID(l.born) }, kv.Resident)
+	func(l nodeLevels) nodeKey { return nodeKey(l.nodeID) }, kv.Resident)
 
 // Required returns the levels that p requires: the highest that are set on p or any of its ancestors.
 func Required(r kv.Reader, p path.Path) (l Levels) {
 	for above := range p.Ancestors() {
 		if n := tree.Find(r, above); n != nil {
-			if stored, ok := levelTable.Get(r, nodeID(n.Born)); ok {
+			if stored, ok := levelTable.Get(r, nodeKey(n.NodeID)); ok {
 				l = l.Highest(stored.levels)
 			}
 		}
@@ -108,7 +108,7 @@ func Certified(r kv.Reader, p path.Path, now int64) (l Levels) {
 		if n == nil {
 			continue
 		}
-		stored, ok := levelTable.Get(r, nodeID(n.Born))
+		stored, ok := levelTable.Get(r, nodeKey(n.NodeID))
 		switch {
 		case !ok:
 			continue
@@ -128,7 +128,7 @@ func checkKeepsLevels(tx *command.Tx, from, to path.Path) error {
 	if tx.Format < permission.Format || from.Parent() == to.Parent() || tree.Find(tx, to.Parent()) == nil {
 		return nil
 	}
-	own, _ := levelTable.Get(tx, nodeID(tree.Find(tx, from).Born))
+	own, _ := levelTable.Get(tx, nodeKey(tree.Find(tx, from).NodeID))
 	before := Required(tx, from)
 	after := Required(tx, to.Parent()).Highest(own.levels)
 	if !after.Reaches(before) {
@@ -138,7 +138,7 @@ func checkKeepsLevels(tx *command.Tx, from, to path.Path) error {
 	// Other people can lower the levels at the destination. So leaving an ancestor that has levels requires
 	// the same permission as lowering them.
 	for ancestor := range from.Ancestors() {
-		stored, _ := levelTable.Get(tx, nodeID(tree.Find(tx, ancestor).Born))
+		stored, _ := levelTable.Get(tx, nodeKey(tree.Find(tx, ancestor).NodeID))
 		if ancestor.Covers(to) || stored.levels == (Levels{}) {
 			continue
 		}
@@ -187,7 +187,7 @@ func maySetLevels(r kv.Reader, req *pb.SetLevelsRequest) ([]command.Need, error)
 	}
 	needs := []command.Need{{Operation: command.View, Path: p}, {Operation: command.Admin, Path: p.Parent(), Changes: p}}
 	if n := tree.Find(r, p); n != nil && !isCertified(p) {
-		if current, _ := levelTable.Get(r, nodeID(n.Born)); next.Reaches(current.levels) {
+		if current, _ := levelTable.Get(r, nodeKey(n.NodeID)); next.Reaches(current.levels) {
 			needs[1].Path = p
 		}
 	}
@@ -207,16 +207,16 @@ func setLevels(tx *command.Tx, req *pb.SetLevelsRequest) (*pb.SetLevelsResponse,
 	}
 	levels, _ := ParseLevels(req.Levels)
 	if req.Levels == "" {
-		levelTable.Delete(tx.Tx, nodeID(n.Born))
+		levelTable.Delete(tx.Tx, nodeKey(n.NodeID))
 	} else {
-		levelTable.Put(tx.Tx, nodeLevels{born: n.Born, levels: levels, ends: req.ExpiresUnixNanos, evidence: req.Evidence})
+		levelTable.Put(tx.Tx, nodeLevels{nodeID: n.NodeID, levels: levels, ends: req.ExpiresUnixNanos, evidence: req.Evidence})
 	}
 	return &pb.SetLevelsResponse{Index: tx.Index}, nil
 }
 
 // storedLevels returns the settings of a node as the request that would set them.
 func storedLevels(r kv.Reader, n *tree.Node) *pb.SetLevelsRequest {
-	stored, ok := levelTable.Get(r, nodeID(n.Born))
+	stored, ok := levelTable.Get(r, nodeKey(n.NodeID))
 	if !ok {
 		return &pb.SetLevelsRequest{}
 	}
@@ -231,21 +231,21 @@ func maySeeLevels(_ kv.Reader, req *pb.LevelsRequest) ([]command.Need, error) {
 	return []command.Need{{Operation: command.View, Path: p}}, err
 }
 
-func showLevels(v *command.Reading, req *pb.LevelsRequest) (*pb.LevelsResponse, error) {
+func showLevels(v *command.ReadView, req *pb.LevelsRequest) (*pb.LevelsResponse, error) {
 	p, _ := path.Parse(req.Path)
 	n := tree.Find(v, p)
 	if n == nil {
 		return nil, command.NotFound(p)
 	}
 	res := &pb.LevelsResponse{Path: string(p)}
-	if stored, ok := levelTable.Get(v, nodeID(n.Born)); ok {
+	if stored, ok := levelTable.Get(v, nodeKey(n.NodeID)); ok {
 		res.Levels, res.ExpiresUnixNanos, res.Evidence = stored.levels.String(), stored.ends, stored.evidence
 	}
 	res.Counts = effectiveLevels(v, p).String()
 	return res, nil
 }
 
-func effectiveLevels(v *command.Reading, p path.Path) Levels {
+func effectiveLevels(v *command.ReadView, p path.Path) Levels {
 	switch {
 	case isCertified(p):
 		return Certified(v, p, v.Time)

@@ -78,7 +78,7 @@ func (m membership) endSelfGranted(tx *command.Tx, effects *pb.MembershipEffects
 	principal := m.member.Current(tx)
 	ended := map[path.Path]membership{m.project: m}
 	// A project comes before its subprojects, so one pass reaches every level.
-	for _, listed := range membershipsOf(tx, m.member.Born) {
+	for _, listed := range membershipsOf(tx, m.member.NodeID) {
 		above, hasEnded := ended[listed.through]
 		if !hasEnded {
 			continue

@@ -55,16 +55,16 @@ func (m *membership) hasOrigin() bool { return m.inviter.Path != "" || m.through
 
 // membershipKey identifies a membership by the member's id, so it survives a rename.
 type membershipKey struct {
-	born    uint64
+	nodeID  uint64
 	project path.Path
 }
 
 // AppendKey implements kv.Key.
 func (k membershipKey) AppendKey(b []byte) []byte {
-	return k.project.AppendKey(kv.AppendUint64Key(b, k.born))
+	return k.project.AppendKey(kv.AppendUint64Key(b, k.nodeID))
 }
 
-func (m membership) key() membershipKey { return membershipKey{m.member.Born, m.project} }
+func (m membership) key() membershipKey { return membershipKey{m.member.NodeID, m.project} }
 
 var (
 	memberships   = kv.NewTable(&Schema, "project/membership", (*membership).fields, membership.key, 0)
@@ -74,7 +74,7 @@ var (
 // membershipOf returns the record of a principal in a project, or an empty one.
 func membershipOf(r kv.Reader, principal, p path.Path) membership {
 	ref := tree.RefTo(r, principal)
-	m, _ := memberships.Get(r, membershipKey{ref.Born, p})
+	m, _ := memberships.Get(r, membershipKey{ref.NodeID, p})
 	m.project, m.member = p, ref
 	return m
 }
@@ -104,12 +104,12 @@ func (m membership) forget(tx *command.Tx) {
 }
 
 func (m membership) expiry() expiry {
-	return expiry{at: m.end, project: m.project, member: m.member.Born}
+	return expiry{at: m.end, project: m.project, member: m.member.NodeID}
 }
 
 // forgetMembershipsOf deletes the records of a principal or a project that is being removed.
 func forgetMembershipsOf(tx *command.Tx, n *tree.Node) {
-	all := memberships.Between(tx, membershipKey{born: n.Born}, membershipKey{born: n.Born + 1})
+	all := memberships.Between(tx, membershipKey{nodeID: n.NodeID}, membershipKey{nodeID: n.NodeID + 1})
 	if tree.IsProject(n.Path) {
 		all = membershipsIn.Scan(tx, n.Path, nil, false)
 	}

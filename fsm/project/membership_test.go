@@ -36,7 +36,7 @@ func newCourse(t *testing.T) (m *fsmtest.Machine, prof, student *fsmtest.Client)
 }
 
 func permits(m *fsmtest.Machine, who path.Path, o command.Operation, p path.Path) (allowed bool) {
-	m.View(func(v *command.Reading) { allowed = acl.Permits(v, v.Time, who, o, p) })
+	m.View(func(v *command.ReadView) { allowed = acl.Permits(v, v.Time, who, o, p) })
 	return allowed
 }
 
@@ -48,7 +48,7 @@ func TestADeputyManagesWhatWasThereBefore(t *testing.T) {
 		if got := permits(m, "/user/student", command.Admin, "/drive/course/data"); got != deputy {
 			t.Errorf("deputy %t: administers the drive: %t", deputy, got)
 		}
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if got := slices.Contains(notify.Manager(v, course), "/user/student"); got != deputy {
 				t.Errorf("deputy %t: gets the manager's mail and is free of the cap: %t", deputy, got)
 			}
@@ -80,7 +80,7 @@ func TestAnEndHoldsEverywhereAndAfterARestore(t *testing.T) {
 	m.Wait(2 * calendar.Day)
 	for _, when := range []string{"after the end", "after a restore"} {
 		m.Apply()
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if members := slices.Collect(project.MembersOf(v, course)); len(members) != 1 {
 				t.Errorf("%s, Slurm is told of the members %v", when, members)
 			}

@@ -46,8 +46,8 @@ func (l *endLimit) resolve(tx *command.Tx, requested int64) (int64, error) {
 	return requested, checkEnd(tx, requested)
 }
 
-func membershipsOf(r kv.Reader, born uint64) []membership {
-	return slices.Collect(memberships.Between(r, membershipKey{born: born}, membershipKey{born: born + 1}))
+func membershipsOf(r kv.Reader, nodeID uint64) []membership {
+	return slices.Collect(memberships.Between(r, membershipKey{nodeID: nodeID}, membershipKey{nodeID: nodeID + 1}))
 }
 
 // listMembershipEnds calls add for each of a principal's memberships that has an end date.
@@ -55,7 +55,7 @@ func listMembershipEnds(r kv.Reader, principal path.Path, add func(project path.
 	// Only the rows are charged, so that a large change of the tree fits the budget as it did in format 4.
 	var all []membership
 	meter := kv.MeterOf(r)
-	meter.Uncounted(func() { all = membershipsOf(r, tree.RefTo(r, principal).Born) })
+	meter.Uncounted(func() { all = membershipsOf(r, tree.RefTo(r, principal).NodeID) })
 	meter.Charge(len(all))
 	for _, m := range all {
 		if m.end != 0 {
@@ -81,7 +81,7 @@ func (m membership) moveDependentEnds(tx *command.Tx, previous int64) {
 	// A project comes before its subprojects, so one pass reaches every level.
 	type move struct{ from, to int64 }
 	moves := map[path.Path]move{m.project: {previous, m.end}}
-	for _, below := range membershipsOf(tx, m.member.Born) {
+	for _, below := range membershipsOf(tx, m.member.NodeID) {
 		above, moved := moves[below.through]
 		// A dependent membership follows if it had the same end date, or would outlast the new one.
 		if moved && (below.end == above.from || outlasts(below.end, above.to)) {

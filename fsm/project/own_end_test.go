@@ -101,7 +101,7 @@ func TestNothingOutlastsADeputy(t *testing.T) {
 		m.Wait(11 * calendar.Day)
 		m.Apply()
 		for _, who := range group {
-			m.View(func(v *command.Reading) {
+			m.View(func(v *command.ReadView) {
 				if roles := identity.HeldRoles(v, path.Path(who), v.Time); len(roles) > 0 {
 					t.Fatalf("seed %d: %s keeps %v", seed, who, roles)
 				}

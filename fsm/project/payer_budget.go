@@ -41,7 +41,7 @@ func (p *payersOf) latestBudget(accounts []Paying, now int64) (budget money.Amou
 	var periodStart int64
 	for _, payer := range slices.Backward(p.all) {
 		if payer.From <= now && slices.Equal(payer.Accounts, accounts) {
-			budget, periodStart, ok = payer.Most, payer.From, true
+			budget, periodStart, ok = payer.MonthlyBudget, payer.From, true
 			break
 		}
 	}

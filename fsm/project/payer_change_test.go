@@ -50,7 +50,7 @@ func TestWhoPaysAfterAPayerWithAnEnd(t *testing.T) {
 				})
 			}
 			var got string
-			w.View(func(v *command.Reading) {
+			w.View(func(v *command.ReadView) {
 				for month := time.January; month <= time.July; month++ {
 					account := "-"
 					if _, p, ok := project.PayerOf(v, "/project/physics", "/resource", firstOf(month)); ok {

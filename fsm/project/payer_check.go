@@ -42,10 +42,10 @@ func (p *payersOf) checkBudgetKept(req *pb.SetPayerRequest, next *Payer) error {
 		deciding = earlier[len(earlier)-1:]
 	}
 	for _, payer := range slices.Backward(deciding) {
-		if payer.Most == money.Max {
+		if payer.MonthlyBudget == money.Max {
 			continue
 		}
-		budget := payer.Most.Format(payer.Scale)
+		budget := payer.MonthlyBudget.Format(payer.Scale)
 		refusal := fault.Conflict.New("this would remove the monthly budget of %s %s that the payer of %s has: give the budget again, or %q to remove it",
 			budget, payer.Asset, p.project, ledger.Unlimited)
 		return refusal.With("reason", "drops-budget").With("most", budget)
@@ -74,7 +74,7 @@ func (p *payersOf) checkResourcesKept(req *pb.SetPayerRequest, next *Payer) erro
 // caller may want to end that one, or may only have run a script twice.
 func (p *payersOf) checkRepetitionIsClear(req *pb.SetPayerRequest, next *Payer) error {
 	isRepeated := func(payer Payer) bool {
-		return next.setsAgain(payer) && payer.Most == next.Most && payer.From <= next.From && payer.end() == next.end()
+		return next.setsAgain(payer) && payer.MonthlyBudget == next.MonthlyBudget && payer.From <= next.From && payer.end() == next.end()
 	}
 	isBelow := func(payer Payer) bool {
 		return next.overlaps(payer) && !next.namesResourceOf(&payer) && slices.ContainsFunc(payer.Resources, next.PaysFor)

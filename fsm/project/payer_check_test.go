@@ -121,15 +121,15 @@ func TestAPayerDropsNothingThatItDoesNotMention(t *testing.T) {
 // payerWithBudget describes who pays for a resource in a month of 2028: "a", "a:5.00" or "-".
 func (w *world) payerWithBudget(resource path.Path, month time.Month) string {
 	var payer project.Payer
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		_, payer, _ = project.PayerOf(v, "/project/physics", resource, time.Date(2028, month, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 	})
 	if len(payer.Accounts) == 0 {
 		return "-"
 	}
 	name := strings.TrimPrefix(string(payer.Accounts[0].Path), "/account/")
-	if payer.Most == money.Max {
+	if payer.MonthlyBudget == money.Max {
 		return name
 	}
-	return name + ":" + payer.Most.Format(payer.Scale)
+	return name + ":" + payer.MonthlyBudget.Format(payer.Scale)
 }

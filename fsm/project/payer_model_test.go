@@ -145,12 +145,12 @@ func testRandomPayers(t *testing.T, random *rand.Rand) {
 		if (err != nil) != (model == before) {
 			t.Fatalf("got %v, want a refusal if and only if the model does not change", err)
 		}
-		w.View(func(v *command.Reading) { model.compare(t, v) })
+		w.View(func(v *command.ReadView) { model.compare(t, v) })
 		model.compareReplaced(t, &before, res.GetReplaced())
 	}
 }
 
-func (c *payerCalendar) compare(t *testing.T, v *command.Reading) {
+func (c *payerCalendar) compare(t *testing.T, v *command.ReadView) {
 	for _, name := range modelResources {
 		resource := path.Path(name)
 		periods := project.OwnPayersFor(v, "/project/physics", resource)

@@ -41,7 +41,7 @@ func (w *world) until(year int, month time.Month, day int) {
 // pays gives who pays for a resource on a day.
 func (w *world) pays(p, resource path.Path, year int, month time.Month, day int) (account string) {
 	w.t.Helper()
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		at := time.Date(year, month, day, 0, 0, 0, 0, time.UTC).UnixNano()
 		if _, payer, ok := project.PayerOf(v, p, resource, at); ok {
 			account = string(payer.Accounts[0].Path)

@@ -21,8 +21,8 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 	}),
 	personal.For(levelTable, personal.Rule[nodeLevels]{
 		Kind: "security levels", Erase: eraseEvidence,
-		// born is the id of the node that has the levels, and a person's ID is the id of their principal's node.
-		Owns: func(_ kv.Reader, p *personal.Person, l *nodeLevels) bool { return l.born == p.ID },
+		// nodeID is the id of the node that has the levels, and a person's ID is the id of their principal's node.
+		Owns: func(_ kv.Reader, p *personal.Person, l *nodeLevels) bool { return l.nodeID == p.ID },
 	}),
 }}
 
@@ -64,7 +64,7 @@ func eraseCertificate(_ *command.Tx, p *personal.Person, c *Certificate) (keep b
 
 // eraseEvidence erases the evidence for the person's own security levels, and mentions of the person in other evidence.
 func eraseEvidence(_ *command.Tx, p *personal.Person, l *nodeLevels) (keep bool) {
-	if l.born == p.ID && l.evidence != "" {
+	if l.nodeID == p.ID && l.evidence != "" {
 		l.evidence = personal.Erased
 	}
 	p.ScrubAll(personal.UnknownTime, &l.evidence)

@@ -271,7 +271,7 @@ func TestLevelsGoWithTheirNode(t *testing.T) {
 
 // rows gives how many records a table has.
 func (w *world) rows(table string) (n int) {
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		for key := range v.Dump() {
 			if strings.HasPrefix(string(key), table+"\x00") {
 				n++
@@ -324,7 +324,7 @@ func TestRolesOfAProjectInClauses(t *testing.T) {
 	w.want("a stranger names a role", hang("/user/cy"), fault.NotFound)
 	w.want("a member names a role", hang("/user/bo"), fault.Denied)
 	w.want("the manager names a role", hang("/user/ada"), "")
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		for who, want := range map[path.Path]bool{"/user/ada": true, "/user/bo": true, "/user/cy": false} {
 			if got, _ := acl.May(v, who, command.Read, "/data/physics"); got != want {
 				t.Errorf("%s may read: %t, want %t", who, got, want)
@@ -531,7 +531,7 @@ func TestGlobalAndLocal(t *testing.T) {
 	}}}})
 	writes := func(want bool) {
 		t.Helper()
-		w.View(func(v *command.Reading) {
+		w.View(func(v *command.ReadView) {
 			if got, _ := acl.May(v, "/user/bo", command.Write, "/data/physics"); got != want {
 				t.Errorf("Bo may write: %t, want %t", got, want)
 			}

@@ -41,7 +41,7 @@ func mayDescribe(_ kv.Reader, req *pb.DescribeProjectRequest) ([]command.Need, e
 	return requireView(req.Path)
 }
 
-func describeProject(v *command.Reading, req *pb.DescribeProjectRequest) (*pb.ProjectDescription, error) {
+func describeProject(v *command.ReadView, req *pb.DescribeProjectRequest) (*pb.ProjectDescription, error) {
 	p, err := parseProject(req.Path)
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func mayList(_ kv.Reader, req *pb.ProjectsRequest) (needs []command.Need, err er
 }
 
 // listProjects returns a page of the projects that the caller may View.
-func listProjects(v *command.Reading, req *pb.ProjectsRequest) (*pb.ProjectsResponse, error) {
+func listProjects(v *command.ReadView, req *pb.ProjectsRequest) (*pb.ProjectsResponse, error) {
 	after, pageSize, err := parsePage(req.Cursor, req.Limit)
 	if err != nil {
 		return nil, err
@@ -156,7 +156,7 @@ func maySeeMembers(_ kv.Reader, req *pb.ProjectMembersRequest) ([]command.Need, 
 
 // listMembers returns a page of the members that the caller may View. Only administrators and the member
 // see which identity source manages a membership.
-func listMembers(v *command.Reading, req *pb.ProjectMembersRequest) (*pb.ProjectMembersResponse, error) {
+func listMembers(v *command.ReadView, req *pb.ProjectMembersRequest) (*pb.ProjectMembersResponse, error) {
 	p, err := parseProject(req.Project)
 	if err != nil {
 		return nil, err
@@ -190,7 +190,7 @@ func listMembers(v *command.Reading, req *pb.ProjectMembersRequest) (*pb.Project
 	return res, nil
 }
 
-func describeMember(v *command.Reading, principal, p path.Path) *pb.ProjectMember {
+func describeMember(v *command.ReadView, principal, p path.Path) *pb.ProjectMember {
 	m := membershipOf(v, principal, p)
 	shown := &pb.ProjectMember{Principal: string(principal), EndUnixNanos: m.end, Disabled: identity.Disabled(v, principal)}
 	if m.inviter.Path != "" {

@@ -132,7 +132,7 @@ func maySeeRoles(_ kv.Reader, req *pb.RolesOfRequest) ([]command.Need, error) {
 }
 
 // rolesOf lists the roles that a principal holds in a project or globally, and whether each is effective.
-func rolesOf(v *command.Reading, req *pb.RolesOfRequest) (*pb.RolesOfResponse, error) {
+func rolesOf(v *command.ReadView, req *pb.RolesOfRequest) (*pb.RolesOfResponse, error) {
 	p, err := parseProject(req.Project)
 	if err != nil {
 		return nil, err

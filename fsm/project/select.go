@@ -24,7 +24,7 @@ func (v fieldValue) term() uint32 {
 }
 
 // selectByFields parses a selector, which selects among the projects that the caller may View.
-func selectByFields(v *command.Reading, text string) (tree.Selection, error) {
+func selectByFields(v *command.ReadView, text string) (tree.Selection, error) {
 	parsed, err := selector.Parse(text)
 	if err != nil {
 		return tree.Selection{}, err
@@ -43,7 +43,7 @@ func selectByFields(v *command.Reading, text string) (tree.Selection, error) {
 		if !tree.IsProject(n.Path) || !canView(n.Path) {
 			return nil, false
 		}
-		for _, field := range FieldsOf(v, tree.Ref{Path: n.Path, Born: n.Born}) {
+		for _, field := range FieldsOf(v, tree.Ref{Path: n.Path, NodeID: n.NodeID}) {
 			labels = append(labels, selector.Label{Key: field.Name, Value: field.Value})
 		}
 		return labels, true
@@ -52,10 +52,10 @@ func selectByFields(v *command.Reading, text string) (tree.Selection, error) {
 }
 
 // projectsWithValue yields at least the projects that have a value. Subprojects can inherit a department.
-func projectsWithValue(v *command.Reading, value fieldValue) iter.Seq[path.Path] {
+func projectsWithValue(v *command.ReadView, value fieldValue) iter.Seq[path.Path] {
 	return func(yield func(path.Path) bool) {
 		for values := range valuesByLabel.Scan(v.View, value.term()) {
-			p := tree.ProjectWithID(v.View, values.born)
+			p := tree.ProjectWithID(v.View, values.nodeID)
 			if p == "" { // a removed project keeps its fields for statements
 				continue
 			}

@@ -18,7 +18,7 @@ import (
 // the requests of former members.
 var Hooks = command.Hooks{SeesRequest: seesRequest, EndMembership: onEndMembership}
 
-func seesRequest(v *command.Reading, id string) bool {
+func seesRequest(v *command.ReadView, id string) bool {
 	r, err := find(v, id)
 	return err == nil && newReader(v).sees(&r)
 }

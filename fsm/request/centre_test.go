@@ -37,7 +37,7 @@ func newCentre(t *testing.T) *centre {
 	t.Helper()
 	c := &centre{world: newWorld(t)}
 	c.boss = c.Principal("/user/head", "/role/boss", "/role/cloudadmin")
-	c.View(func(v *command.Reading) { c.end = calendar.NextDay(v.Time) + 100*calendar.Day })
+	c.View(func(v *command.ReadView) { c.end = calendar.NextDay(v.Time) + 100*calendar.Day })
 	fsmtest.Must(c.Operator, notify.SetContact, &pb.SetContactRequest{Principal: "/user/clerk", DisplayName: new("Ada Lovelace")})
 	fsmtest.Must(c.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: pool, Asset: "USD", Overdraft: "unlimited"})
 	fsmtest.Must(c.Operator, project.Create, &pb.CreateProjectRequest{Path: "/project/secret", Manager: "/user/stranger"})

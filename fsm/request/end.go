@@ -122,7 +122,7 @@ func (r *request) endApproved(tx *command.Tx, answer proto.Message) (*pb.Approve
 func (r *request) setDecider(tx *command.Tx, answer string) {
 	r.decider, r.answer = tree.RefTo(tx, tx.Caller.Principal), answer
 	if tx.Format < 3 {
-		r.decider.Born = 0
+		r.decider.NodeID = 0
 	}
 }
 

@@ -34,7 +34,7 @@ func TestFormat2Replays(t *testing.T) {
 		w.Wait(89 * 24 * 3600 * 1e9)
 		w.want("approve late", approve(w.stranger, ids[3]), fault.NotFound, "")
 	}
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		head, _ := audit.Heads.Get(v, audit.TheHead)
 		const want = "647b90d0e8664b60d70d0900ce17e19190f45d707fd59a829243752e792dd7a9 0efaa37b4d8e03280e14531e01515663050d536ab307d910c86e5878b32abc83"
 		if got := w.Hash().String() + " " + hex.EncodeToString([]byte(head.Hash)); got != want {

@@ -24,7 +24,7 @@ import (
 // with more permissions to approve and run.
 
 // askedCommand returns the name of the command for a message type, or "" if the command cannot be requested. Calls
-// with secrets are marked as api.Call.Alone and are excluded, so a stored request never contains a secret.
+// with secrets are marked as api.Call.Unbatched and are excluded, so a stored request never contains a secret.
 func askedCommand(message protoreflect.FullName) (name string) {
 	for _, service := range api.Services() {
 		if service.Name() == "Request" {
@@ -35,7 +35,7 @@ func askedCommand(message protoreflect.FullName) (name string) {
 			if method.Input().FullName() != message {
 				continue
 			}
-			if call, _ := api.Find("/" + string(service.FullName()) + "/" + string(method.Name())); !call.Read && !call.Alone {
+			if call, _ := api.Find("/" + string(service.FullName()) + "/" + string(method.Name())); !call.Read && !call.Unbatched {
 				name = call.Command
 			}
 		}

@@ -61,7 +61,7 @@ func (r *request) projects(tx *command.Tx) (all []path.Path) {
 }
 
 // ledProjects returns the projects of which the caller is the manager or a deputy.
-func ledProjects(v *command.Reading) (led []path.Path) {
+func ledProjects(v *command.ReadView) (led []path.Path) {
 	for _, role := range identity.CallerRoles(v, &v.Caller, v.Time) {
 		if role.Under(tree.ProjectRoles) && role.Base() == tree.ManagerRole {
 			led = append(led, tree.ProjectOf(role))

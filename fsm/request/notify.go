@@ -66,7 +66,7 @@ func (r *request) details(tx *command.Tx) []notify.Detail {
 
 // Approvers yields the candidates who could decide an open request, except for those who took part in asking. It
 // does a dry run of the command as each candidate, which is too slow to do while a log entry is applied.
-func Approvers(v *command.Reading, id string, candidates iter.Seq[path.Path]) iter.Seq[path.Path] {
+func Approvers(v *command.ReadView, id string, candidates iter.Seq[path.Path]) iter.Seq[path.Path] {
 	return func(yield func(path.Path) bool) {
 		tx := v.Trial(system.CurrentFormat(v))
 		r, err := find(v, id)

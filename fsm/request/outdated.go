@@ -66,7 +66,7 @@ const maxMeaning = 512
 func targetsOf(tx *command.Tx, req proto.Message) targets {
 	t := targets{index: tx.Index}
 	for _, p := range namedPaths(tx, req) {
-		if ref := tree.RefTo(tx, p); ref.Born != 0 {
+		if ref := tree.RefTo(tx, p); ref.NodeID != 0 {
 			t.nodes = append(t.nodes, ref)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // This file identifies the people behind a request for approval. The asker made the request, and vouchers are the
-// principals who obtained the asker's credential on the asker's behalf. People are compared by Born, the unique id
+// principals who obtained the asker's credential on the asker's behalf. People are compared by NodeID, the unique id
 // of their node in the tree, because paths can be renamed and reused.
 
 // callerChain returns the caller, then everyone who vouched for it.
@@ -27,7 +27,7 @@ func (r *request) askers() []tree.Ref { return append([]tree.Ref{r.asker}, r.vou
 
 // samePerson compares two people by unique id. An operator without a node has no id, and is compared by path.
 func samePerson(a, b tree.Ref) bool {
-	return a.Born == b.Born && (a.Born != 0 || a.Path == b.Path)
+	return a.NodeID == b.NodeID && (a.NodeID != 0 || a.Path == b.Path)
 }
 
 // isOwn reports whether the caller is the asker. Before format 3, a renamed asker counted as a different person.
@@ -38,7 +38,7 @@ func (r *request) isOwn(tx *command.Tx) bool {
 
 // isDecider reports whether the caller approved or denied the request, or was the last to try.
 func (r *request) isDecider(tx *command.Tx) bool {
-	if r.decider.Born == 0 { // not recorded before format 3
+	if r.decider.NodeID == 0 { // not recorded before format 3
 		return r.decider.Path == tx.Caller.Principal
 	}
 	return samePerson(r.decider, tree.RefTo(tx, tx.Caller.Principal))

@@ -23,10 +23,10 @@ import (
 // as returns a client of the principal, for which the others vouched.
 func (w *world) as(p path.Path, vouchers ...path.Path) *fsmtest.Client {
 	caller := command.Caller{Principal: p, Method: command.ByCertificate, Issued: 1 << 62}
-	w.View(func(v *command.Reading) {
+	w.View(func(v *command.ReadView) {
 		for _, voucher := range vouchers {
 			s, _ := identity.SubjectOf(v, voucher)
-			caller.Actors = append(caller.Actors, command.Actor{Principal: voucher, Born: s.Born, Epoch: identity.CredentialEpoch(v, voucher, s.Born)})
+			caller.Actors = append(caller.Actors, command.Actor{Principal: voucher, NodeID: s.NodeID, Epoch: identity.CredentialEpoch(v, voucher, s.NodeID)})
 		}
 	})
 	return w.As(caller)

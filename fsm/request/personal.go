@@ -19,13 +19,13 @@ import (
 var Personal = &personal.Hook{Rules: []personal.TableRule{
 	personal.For(requests, personal.Rule[request]{
 		Kind: "requests", Export: exportRequest, Erase: eraseRequest,
-		Owns: func(_ kv.Reader, p *personal.Person, r *request) bool { return r.decider.Born == p.ID },
+		Owns: func(_ kv.Reader, p *personal.Person, r *request) bool { return r.decider.NodeID == p.ID },
 	}),
 }}
 
 // exportRequest exports a request. Its asker gets all comments, and other people get only their own.
 func exportRequest(_ kv.Reader, p *personal.Person, r *request, out *personal.Record) {
-	isAsker := r.asker.Born == p.ID
+	isAsker := r.asker.NodeID == p.ID
 	out.Text("id", r.id()).Text("command", r.command()).Text("state", stateNames[r.state]).Time("asked", r.asked)
 	out.Path("asked_by", r.asker.Path).Path("decided_by", r.decider.Path)
 	if isAsker {
@@ -33,11 +33,11 @@ func exportRequest(_ kv.Reader, p *personal.Person, r *request, out *personal.Re
 		out.Text("reason", r.reason)
 	}
 	for _, c := range r.comments {
-		if isAsker || c.author.Born == p.ID {
+		if isAsker || c.author.NodeID == p.ID {
 			out.Text("comment", c.text)
 		}
 	}
-	if isAsker || r.decider.Born == p.ID {
+	if isAsker || r.decider.NodeID == p.ID {
 		out.Text("answer", r.answer)
 	}
 }
@@ -58,7 +58,7 @@ func (r *request) storedCommand() protoreflect.Message {
 // eraseRequest erases the texts that the person wrote, and scrubs mentions of the person from the other texts and
 // from the stored command.
 func eraseRequest(_ *command.Tx, p *personal.Person, r *request) (keep bool) {
-	isPerson := func(ref tree.Ref) bool { return ref.Born == p.ID }
+	isPerson := func(ref tree.Ref) bool { return ref.NodeID == p.ID }
 	isAboutPerson := isPerson(r.asker) || slices.ContainsFunc(r.targets.nodes, isPerson)
 	scrub := func(text string, isFreeText bool) string {
 		if isAboutPerson && isFreeText {

@@ -109,7 +109,7 @@ func (r *request) checkJustified(tx *command.Tx) error {
 	return fault.Invalid.New("%s", message).With("field", "reason")
 }
 
-func showPolicy(v *command.Reading, _ *pb.RequestPolicyRequest) (*pb.RequestPolicy, error) {
+func showPolicy(v *command.ReadView, _ *pb.RequestPolicyRequest) (*pb.RequestPolicy, error) {
 	p := policyOf(v)
 	names := acl.NamesFor(v, &v.Caller, v.Time)
 	res := &pb.RequestPolicy{

@@ -31,7 +31,7 @@ const maxPageBytes = 2 << 20
 
 // reader is the caller of a query about requests.
 type reader struct {
-	*command.Reading
+	*command.ReadView
 	// told masks the paths that the caller may not View.
 	told *acl.Names
 	// tx is for dry runs, and is never committed.
@@ -40,7 +40,7 @@ type reader struct {
 	led []path.Path
 }
 
-func newReader(v *command.Reading) *reader {
+func newReader(v *command.ReadView) *reader {
 	trial := v.Trial(system.CurrentFormat(v))
 	// AccessTrial lets a dry run skip its final steps. Only callers with the larger work budget may use it. Other
 	// callers can decide a request only if the whole command fits their budget, so their dry run must be complete.
@@ -51,7 +51,7 @@ func newReader(v *command.Reading) *reader {
 // sees reports whether the reader may read the request: as an auditor, as a participant, as a leader of its project
 // or, once the request is closed, as an administrator.
 func (v *reader) sees(r *request) bool {
-	return acl.IsAuditor(v.Reading) || v.takesPart(r) || v.leads(r) || r.state != open && v.oversees(r)
+	return acl.IsAuditor(v.ReadView) || v.takesPart(r) || v.leads(r) || r.state != open && v.oversees(r)
 }
 
 // takesPart reports whether the reader asked for the request, decided it, or could decide it.
@@ -109,7 +109,7 @@ func (v *reader) explain(res *pb.AskedCommand, r *request, req proto.Message) {
 		res.EndUnixNanos = *end
 	}
 	res.ApprovedAmount, res.ApprovedEndUnixNanos = r.amendment.amount, r.amendment.end
-	words := explain.New(v.Reading, v.told)
+	words := explain.New(v.ReadView, v.told)
 	res.AskerName = words.Name(past.Show(v, v.told, r.asker))
 	words.Explain(res, req, r.targets.nodes)
 	res.DeciderName = words.Name(past.Show(v, v.told, r.decider))
@@ -120,7 +120,7 @@ func (v *reader) explain(res *pb.AskedCommand, r *request, req proto.Message) {
 }
 
 // Amendment returns what the approver of a request changed, in words, or "".
-func Amendment(v *command.Reading, r *pb.AskedCommand) string { return explain.Decision(v, r) }
+func Amendment(v *command.ReadView, r *pb.AskedCommand) string { return explain.Decision(v, r) }
 
 func (v *reader) nameOf(who tree.Ref) string { return past.Author(v, v.told, who) }
 
@@ -138,7 +138,7 @@ func (v *reader) summary(r *request, req proto.Message) []string {
 	return s.lines(req.ProtoReflect())
 }
 
-func describe(v *command.Reading, req *pb.DescribeRequestRequest) (*pb.AskedCommand, error) {
+func describe(v *command.ReadView, req *pb.DescribeRequestRequest) (*pb.AskedCommand, error) {
 	r, err := find(v, req.Id)
 	if err != nil {
 		return nil, err
@@ -177,7 +177,7 @@ func after(cursor string) (number, error) {
 	return number(n), nil
 }
 
-func list(v *command.Reading, req *pb.RequestsRequest) (*pb.RequestsResponse, error) {
+func list(v *command.ReadView, req *pb.RequestsRequest) (*pb.RequestsResponse, error) {
 	last, err := after(req.Cursor)
 	if err != nil {
 		return nil, err
@@ -228,7 +228,7 @@ func (v *reader) isAbout(r *request, p path.Path) bool {
 		return false
 	}
 	present := tree.RefTo(v, p)
-	return present.Born == 0 || present.Born == of.Born
+	return present.NodeID == 0 || present.NodeID == of.NodeID
 }
 
 // ownRequests yields the candidates for a page of the reader's own requests. It yields one more than maxTried, so

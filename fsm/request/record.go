@@ -138,7 +138,7 @@ func (r *request) findProject(tx *command.Tx) tree.Ref {
 	case *pb.CreateProjectRequest:
 		return r.createdProject(tx, req)
 	case interface{ GetAllocation() string }:
-		if of := projectOfAllocation(tx, req.GetAllocation()); of.Born != 0 {
+		if of := projectOfAllocation(tx, req.GetAllocation()); of.NodeID != 0 {
 			return of
 		}
 	}
@@ -162,7 +162,7 @@ func (r *request) createdProject(tx *command.Tx, req *pb.CreateProjectRequest) t
 func projectOfAllocation(tx *command.Tx, id string) (of tree.Ref) {
 	for i := range tx.Hooks {
 		if find := tx.Hooks[i].ProjectOfAllocation; find != nil {
-			of.Path, of.Born = find(tx, id)
+			of.Path, of.NodeID = find(tx, id)
 		}
 	}
 	return of
@@ -172,7 +172,7 @@ func projectOfAllocation(tx *command.Tx, id string) (of tree.Ref) {
 // Audit on the request's project, or Admin on the root and a project that is not hidden from the reader.
 func (v *reader) oversees(r *request) bool {
 	of := r.findProject(v.tx)
-	overseesProject := of.Path != "" && acl.HistoryFor(v.Reading).MayAsOf(of, r.targets.index, command.Admin, command.Audit)
+	overseesProject := of.Path != "" && acl.HistoryFor(v.ReadView).MayAsOf(of, r.targets.index, command.Admin, command.Audit)
 	if !overseesProject {
 		isSiteAdmin := acl.MayOne(v, &v.Caller, v.Time, command.Admin)(path.Root)
 		if !isSiteAdmin || of.Path != "" && !v.told.Known(of.Path) {

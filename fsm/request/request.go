@@ -108,10 +108,10 @@ func (r *request) fields(f kv.Fields) kv.Fields {
 	f = r.asker.Fields(f.Uint(&r.number, (*uint64)(&r.state))).Text(&r.kind).Bytes(&r.message)
 	f = f.Text(&r.reason).Int(&r.asked, &r.until).Path(&r.decider.Path).Text(&r.answer)
 	fitsFormat4 := !r.archived && r.renewal == amendment{} && len(r.resultIDs) == 0
-	if f.End(r.decider.Born == 0 && r.targets.index == 0 && fitsFormat4) {
+	if f.End(r.decider.NodeID == 0 && r.targets.index == 0 && fitsFormat4) {
 		return f
 	}
-	f = kv.List(f.Uint(&r.decider.Born), &r.vouchers, identity.MaxActors, (*tree.Ref).Fields)
+	f = kv.List(f.Uint(&r.decider.NodeID), &r.vouchers, identity.MaxActors, (*tree.Ref).Fields)
 	f = r.targets.fields(f)
 	if f.End(r.twin == 0 && len(r.comments) == 0 && r.amendment == amendment{} && fitsFormat4) {
 		return f

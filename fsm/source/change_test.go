@@ -38,7 +38,7 @@ func fullConfigs() []*pb.SourceConfig {
 
 func mergeChange(m *fsmtest.Machine, values *pb.SourceConfig, fields ...string) (record *statev1.RecordSourceRequest, err error) {
 	values.Name = "uni"
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		record, err = source.MergeChange(v, &pb.ChangeSourceRequest{Source: values, Fields: fields})
 	})
 	return record, err
@@ -53,7 +53,7 @@ func changeSource(m *fsmtest.Machine, values *pb.SourceConfig, fields ...string)
 }
 
 func storedConfig(m *fsmtest.Machine) (c *pb.SourceConfig) {
-	m.View(func(v *command.Reading) { c = source.All(v)[0].Config(v) })
+	m.View(func(v *command.ReadView) { c = source.All(v)[0].Config(v) })
 	return c
 }
 

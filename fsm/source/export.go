@@ -13,7 +13,7 @@ import (
 // exportManaged returns the roles and texts (such as an e-mail address) that identity sources manage for a
 // principal, for export to an access file. It returns nil if no source manages the principal. Project memberships
 // are left out, because an access file never changes them.
-func exportManaged(v *command.Reading, p path.Path) *pb.ExportedLink {
+func exportManaged(v *command.ReadView, p path.Path) *pb.ExportedLink {
 	var exported *pb.ExportedLink
 	for _, l := range linksOf(v, tree.Find(v, p)) {
 		s := speaksFor(v, l)
@@ -34,7 +34,7 @@ func exportManaged(v *command.Reading, p path.Path) *pb.ExportedLink {
 }
 
 // managedAnnotations returns the roles and texts that the link lists and that the principal still has.
-func (s *Source) managedAnnotations(v *command.Reading, l link, p path.Path) (managed []*pb.SourcedAnnotation) {
+func (s *Source) managedAnnotations(v *command.ReadView, l link, p path.Path) (managed []*pb.SourcedAnnotation) {
 	for _, role := range identity.Applied(v, p) {
 		if !role.Ended(v.Time) && lists(l.grants, tree.RefTo(v, role.Role)) {
 			managed = append(managed, &pb.SourcedAnnotation{Tag: tagRole, Unique: role.Unique, Source: s.Name})

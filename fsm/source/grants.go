@@ -31,13 +31,13 @@ func (w *withdrawals) fields(f kv.Fields) kv.Fields {
 var withdrawn = kv.NewTable(&Schema, "source/withdrawn", (*withdrawals).fields,
 	func(w withdrawals) kv.Uint64Key { return kv.Uint64Key(w.principal) }, 0)
 
-// lists reports whether grants contains the target. It compares node ids (Born), which survive a rename.
+// lists reports whether grants contains the target. It compares node ids (NodeID), which survive a rename.
 func lists(grants []tree.Ref, target tree.Ref) bool {
-	return slices.ContainsFunc(grants, func(g tree.Ref) bool { return g.Born == target.Born })
+	return slices.ContainsFunc(grants, func(g tree.Ref) bool { return g.NodeID == target.NodeID })
 }
 
 func without(grants []tree.Ref, target tree.Ref) []tree.Ref {
-	return slices.DeleteFunc(slices.Clone(grants), func(g tree.Ref) bool { return g.Born == target.Born })
+	return slices.DeleteFunc(slices.Clone(grants), func(g tree.Ref) bool { return g.NodeID == target.NodeID })
 }
 
 // speaksFor returns the source that keeps a link up to date, or nil if it was removed or unlinked.
@@ -187,11 +187,11 @@ func (r *reconciler) retract(target tree.Ref) bool {
 
 // listWithdrawn returns the grants that a directory has withdrawn from a link's principal and still maps,
 // as far as the caller may view them.
-func (s *Source) listWithdrawn(v *command.Reading, l link) (targets []string) {
+func (s *Source) listWithdrawn(v *command.ReadView, l link) (targets []string) {
 	if s.Kind != LDAP {
 		return nil
 	}
-	w, _ := withdrawn.Get(v, kv.Uint64Key(l.principal.Born))
+	w, _ := withdrawn.Get(v, kv.Uint64Key(l.principal.NodeID))
 	for _, grant := range w.grants {
 		n := grant.Find(v)
 		if n == nil || !s.mapsTo(n.Path) {
@@ -205,8 +205,8 @@ func (s *Source) listWithdrawn(v *command.Reading, l link) (targets []string) {
 }
 
 func (r *reconciler) withdrawals() withdrawals {
-	w, _ := withdrawn.Get(r.tx, kv.Uint64Key(r.link.principal.Born))
-	w.principal = r.link.principal.Born
+	w, _ := withdrawn.Get(r.tx, kv.Uint64Key(r.link.principal.NodeID))
+	w.principal = r.link.principal.NodeID
 	return w
 }
 

@@ -45,7 +45,7 @@ func (s *Source) PinnedGroup(r kv.Reader, name string) *statev1.SourceGroup {
 	if !CanPin(name) {
 		return nil
 	}
-	g, ok := pinnedGroups.Get(r, groupKey{s.into.Born, name})
+	g, ok := pinnedGroups.Get(r, groupKey{s.into.NodeID, name})
 	if !ok {
 		return nil
 	}
@@ -55,8 +55,8 @@ func (s *Source) PinnedGroup(r kv.Reader, name string) *statev1.SourceGroup {
 // PinnedNames returns the names that stand for a group.
 func (s *Source) PinnedNames(r kv.Reader) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for g := range pinnedGroups.From(r, groupKey{directory: s.into.Born}) {
-			if g.directory != s.into.Born || !yield(g.name) {
+		for g := range pinnedGroups.From(r, groupKey{directory: s.into.NodeID}) {
+			if g.directory != s.into.NodeID || !yield(g.name) {
 				return
 			}
 		}
@@ -65,7 +65,7 @@ func (s *Source) PinnedNames(r kv.Reader) iter.Seq[string] {
 
 // PinGroup stores the group that a name stands for, or forgets it if the DN is empty.
 func (s *Source) PinGroup(tx *command.Tx, g *statev1.SourceGroup) {
-	key := groupKey{s.into.Born, g.Name}
+	key := groupKey{s.into.NodeID, g.Name}
 	switch {
 	case g.Dn != "" && CanPin(g.Name):
 		pinnedGroups.Put(tx.Tx, pinnedGroup{key, g.Dn, g.Id})

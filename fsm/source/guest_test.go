@@ -34,7 +34,7 @@ func (s *site) loginInvited(subject, name string) (principal path.Path) {
 		s.t.Fatal(err)
 	}
 	var provider *source.Source
-	s.View(func(v *command.Reading) { provider, _ = source.Find(v, "sso") })
+	s.View(func(v *command.ReadView) { provider, _ = source.Find(v, "sso") })
 	user := &statev1.SourceUser{Id: "https://sso " + subject, Name: name, Email: address, LinkValues: []string{subject}, Grants: []string{"/role/staff"}}
 	_, err = fsmtest.Do(s.Cluster, source.AcceptLogin, &statev1.AcceptSourceLoginRequest{
 		Source: "sso", Version: provider.Version, Id: address, ExpiresUnixNanos: s.Position().Time + calendar.Day, User: user, Invitation: invitation.Id,
@@ -43,7 +43,7 @@ func (s *site) loginInvited(subject, name string) (principal path.Path) {
 		s.t.Log(err)
 		return ""
 	}
-	s.View(func(v *command.Reading) { principal = provider.Principal(v, user.Id) })
+	s.View(func(v *command.ReadView) { principal = provider.Principal(v, user.Id) })
 	return principal
 }
 
@@ -56,7 +56,7 @@ func (s *site) wantInvited(subject, name string, want path.Path) {
 
 func (s *site) wantGuestDisabled() {
 	s.t.Helper()
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		if !identity.Disabled(v, guestGina) {
 			s.t.Errorf("%s is enabled, want it disabled", guestGina)
 		}
@@ -74,7 +74,7 @@ func TestGuestIsKeptApart(t *testing.T) {
 		s.wantInvited("1", "renamed", guestGina)
 		s.wantInvited("2", "Gina", "")
 		s.wantInvited("9", "hal", "/user/sso-guests/hal")
-		s.View(func(v *command.Reading) {
+		s.View(func(v *command.ReadView) {
 			if roles, texts := identity.Applied(v, guestGina), tree.Texts(v, guestGina); len(roles) != 0 || len(texts) != 1 {
 				t.Errorf("workload %q: got %v and %v, want only an address", workload, roles, texts)
 			}
@@ -109,7 +109,7 @@ func TestGuestJoinsTheDirectory(t *testing.T) {
 	if err := s.update(entry); err != nil {
 		t.Fatal(err)
 	}
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		if got := identity.ByUnixName(v, "gina"); got != "/user/uni/gina" {
 			t.Errorf("the Unix name belongs to %q, want the directory's user", got)
 		}

@@ -16,7 +16,7 @@ import (
 // This file matches an account at an identity source to a principal, and stores the match as a link. A provider is
 // an OpenID or SAML source. A realm is the set of sources that share their principals, and "the directory" is the
 // realm's LDAP source. An identifier is reassignable if the provider may later give it to another person, as
-// happens with user names. The link attribute is a value that the sources share, such as an employee number. Born
+// happens with user names. The link attribute is a value that the sources share, such as an employee number. NodeID
 // is the unique id of a node.
 
 // identify finds the account's principal, and sets r.Principal and r.link. If the account is refused, it sets
@@ -26,7 +26,7 @@ func (r *reconciler) identify() (stored link, linked bool) {
 		return r.identifyFormat3()
 	}
 	m := &matcher{reconciler: r}
-	if r.Refusal = m.run(); r.Refusal != nil || r.link.principal.Born == 0 {
+	if r.Refusal = m.run(); r.Refusal != nil || r.link.principal.NodeID == 0 {
 		return link{}, false
 	}
 	r.Principal = r.link.principal.Current(r.tx)
@@ -149,7 +149,7 @@ func (m *matcher) entryAtLastSync() *link {
 	lookup := m.source.LookupOf(m.user)
 	var found []link
 	for _, key := range lookup.Keys {
-		for l := range byWord.Scan(m.tx, wordKey(m.source.into.Born, key), nil, false) {
+		for l := range byWord.Scan(m.tx, wordKey(m.source.into.NodeID, key), nil, false) {
 			texts := l.known.values
 			if lookup.ByName {
 				texts = []string{l.known.name}
@@ -179,7 +179,7 @@ func (m *matcher) inDirectory(n *tree.Node) bool {
 // identifier now belongs to somebody else.
 func (m *matcher) checkKnown(known link, by *statev1.SourceIdentifier) (reassigned bool, err error) {
 	n := known.principal.Find(m.tx)
-	if n == nil || m.entry != nil && m.entry.principal.Born == n.Born {
+	if n == nil || m.entry != nil && m.entry.principal.NodeID == n.NodeID {
 		return false, nil
 	}
 	// A link that an admin made is trusted over the directory until the principal is renamed. That does not apply
@@ -301,7 +301,7 @@ func (m *matcher) duplicate(own *tree.Node) error {
 // writes the link only if it has changed.
 func (m *matcher) save() {
 	l, s := &m.link, m.source
-	l.directory, l.kind, l.source = s.into.Born, s.Kind, s.Name
+	l.directory, l.kind, l.source = s.into.NodeID, s.Kind, s.Name
 	switch {
 	case m.user.Gone:
 		l.known.values = nil

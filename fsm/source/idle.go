@@ -33,7 +33,7 @@ func (l *lastLogin) fields(f kv.Fields) kv.Fields {
 }
 
 var lastLogins = kv.NewTable(&Schema, "source/last_login", (*lastLogin).fields,
-	func(l lastLogin) kv.Uint64Key { return kv.Uint64Key(l.principal.Born) }, 0)
+	func(l lastLogin) kv.Uint64Key { return kv.Uint64Key(l.principal.NodeID) }, 0)
 
 // DisableIfIdle disables a provider's user who is in no directory, and has not logged in through any provider for
 // disableAfterSeconds. The idle period starts over if no login is known, or if an admin has enabled the user again.
@@ -45,7 +45,7 @@ func (s *Source) DisableIfIdle(tx *command.Tx, p path.Path) Outcome {
 	}
 	defer tx.SetCause(tx.SetCause(&kv.Cause{By: tx.Caller.Principal, Source: s.Name}))
 	principal := tree.RefTo(tx, p)
-	last, known := lastLogins.Get(tx, kv.Uint64Key(principal.Born))
+	last, known := lastLogins.Get(tx, kv.Uint64Key(principal.NodeID))
 	// The user is enabled at this point. If the user was disabled after the last login, an admin must have enabled
 	// the user again.
 	disabledAt := identity.DisabledAt(tx, p)
@@ -82,7 +82,7 @@ func (r *reconciler) disabledAsIdle() (last lastLogin, ok bool) {
 	if !identity.Disabled(r.tx, r.Principal) {
 		return last, false
 	}
-	last, _ = lastLogins.Get(r.tx, kv.Uint64Key(r.link.principal.Born))
+	last, _ = lastLogins.Get(r.tx, kv.Uint64Key(r.link.principal.NodeID))
 	return last, last.disabledAt == identity.DisabledAt(r.tx, r.Principal)
 }
 
@@ -96,7 +96,7 @@ func (r *reconciler) endIdleness() {
 	if r.source.Kind == LDAP {
 		if idle {
 			r.link.disabledAt = last.disabledAt
-			lastLogins.Delete(r.tx.Tx, kv.Uint64Key(last.principal.Born))
+			lastLogins.Delete(r.tx.Tx, kv.Uint64Key(last.principal.NodeID))
 		}
 		return
 	}
@@ -123,7 +123,7 @@ func restoreLastLogins(tx *command.Tx, r *command.Restore) {
 		restored := saved
 		restored.at = tx.Time
 		if counterpart := tree.Counterpart(r, n); counterpart != nil {
-			if current, ok := lastLogins.Get(r.Cluster, kv.Uint64Key(counterpart.Born)); ok {
+			if current, ok := lastLogins.Get(r.Cluster, kv.Uint64Key(counterpart.NodeID)); ok {
 				restored.at, restored.disabledAt = current.at, max(saved.disabledAt, current.disabledAt)
 			}
 		}
@@ -140,7 +140,7 @@ func dropLeavingRecords(tx *command.Tx, p path.Path) {
 	if !identity.IsPrincipal(n) {
 		return
 	}
-	key := kv.Uint64Key(n.Born)
+	key := kv.Uint64Key(n.NodeID)
 	if _, ok := lastLogins.Get(tx, key); ok {
 		lastLogins.Delete(tx.Tx, key)
 	}

@@ -64,7 +64,7 @@ func (s *sharedSite) mustReport(name string, user *statev1.SourceUser) {
 }
 
 func (s *sharedSite) isStaff() (is bool) {
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		is = slices.ContainsFunc(identity.Applied(v, rosa), func(r identity.AppliedRole) bool { return r.Role == "/role/staff" })
 	})
 	return is
@@ -136,7 +136,7 @@ func (s *sharedSite) wantAfter(seconds int64, want bool) {
 	s.t.Helper()
 	s.Wait(seconds * calendar.Second)
 	fsmtest.Must(s.Cluster, source.UpdateUsers, &statev1.UpdateSourceUsersRequest{Source: "sso", Version: s.versions["sso"], Idle: []string{string(rosa)}})
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		if got := identity.Disabled(v, rosa); got != want {
 			s.t.Fatalf("rosa is disabled: %t, want %t", got, want)
 		}

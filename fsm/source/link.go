@@ -17,7 +17,7 @@ import (
 )
 
 // This file stores links, which tie principals to accounts at identity sources. A source's "directory" is the node
-// below /user that holds its principals (Source.into). Born is the unique id of a node, and survives a rename.
+// below /user that holds its principals (Source.into). NodeID is the unique id of a node, and survives a rename.
 
 // Hooks delete the links of a removed principal, and tell other domains what a source gave.
 var Hooks = command.Hooks{
@@ -77,7 +77,7 @@ func (l *link) fields(f kv.Fields) kv.Fields {
 
 var (
 	links       = kv.NewTable(&Schema, "source/link", (*link).fields, func(l link) linkKey { return l.linkKey }, kv.Resident)
-	byPrincipal = kv.NewIndex(&Schema, links, "source/link_by_principal", func(l link, add func(kv.Uint64Key)) { add(kv.Uint64Key(l.principal.Born)) })
+	byPrincipal = kv.NewIndex(&Schema, links, "source/link_by_principal", func(l link, add func(kv.Uint64Key)) { add(kv.Uint64Key(l.principal.NodeID)) })
 )
 
 // releasedPrefix begins the id of a released link, which an admin has detached from its account. The next account
@@ -87,18 +87,18 @@ const releasedPrefix = "\x01"
 
 func (l *link) released() bool { return strings.HasPrefix(l.id, releasedPrefix) }
 
-func (s *Source) key(id string) linkKey { return linkKey{s.into.Born, s.Kind, id} }
+func (s *Source) key(id string) linkKey { return linkKey{s.into.NodeID, s.Kind, id} }
 
 // owns reports whether the link is the source's. A directory has only one LDAP source.
 func (s *Source) owns(l link) bool {
-	return l.directory == s.into.Born && l.kind == s.Kind && (s.Kind == LDAP || l.source == s.Name)
+	return l.directory == s.into.NodeID && l.kind == s.Kind && (s.Kind == LDAP || l.source == s.Name)
 }
 
 func linksOf(r kv.Reader, n *tree.Node) []link {
 	if !identity.IsPrincipal(n) {
 		return nil
 	}
-	return slices.Collect(byPrincipal.Scan(r, kv.Uint64Key(n.Born), nil, false))
+	return slices.Collect(byPrincipal.Scan(r, kv.Uint64Key(n.NodeID), nil, false))
 }
 
 func (s *Source) linkOf(r kv.Reader, n *tree.Node) (link, bool) {
@@ -113,7 +113,7 @@ func (s *Source) linkOf(r kv.Reader, n *tree.Node) (link, bool) {
 func (s *Source) Linked(r kv.Reader) iter.Seq2[string, path.Path] {
 	return func(yield func(string, path.Path) bool) {
 		for l := range links.From(r, s.key("")) {
-			if l.directory != s.into.Born || l.kind != s.Kind {
+			if l.directory != s.into.NodeID || l.kind != s.Kind {
 				return
 			}
 			if s.owns(l) && l.hasAccount() && !yield(l.id, l.principal.Current(r)) {
@@ -194,7 +194,7 @@ func unlink(tx *command.Tx, req *pb.UnlinkSourceRequest) (*pb.UnlinkSourceRespon
 // release detaches the link from its account at the named source.
 func (l link) release(tx *command.Tx, source string) {
 	links.Delete(tx.Tx, l.linkKey)
-	l.id, l.known = releasedID(source, l.principal.Born), recognition{name: l.known.name, loggedIn: l.known.loggedIn}
+	l.id, l.known = releasedID(source, l.principal.NodeID), recognition{name: l.known.name, loggedIn: l.known.loggedIn}
 	links.Put(tx.Tx, l)
 }
 
@@ -212,7 +212,7 @@ func dropLinks(tx *command.Tx, p path.Path) {
 func grantedBy(r kv.Reader, principal, target path.Path) string {
 	given := tree.RefTo(r, target)
 	for _, l := range linksOf(r, tree.Find(r, principal)) {
-		if s, err := Find(r, l.source); err == nil && s.owns(l) && slices.ContainsFunc(l.grants, func(g tree.Ref) bool { return g.Born == given.Born }) {
+		if s, err := Find(r, l.source); err == nil && s.owns(l) && slices.ContainsFunc(l.grants, func(g tree.Ref) bool { return g.NodeID == given.NodeID }) {
 			return s.Name
 		}
 	}

@@ -95,7 +95,7 @@ func (s *Source) linkAccount(tx *command.Tx, p path.Path, account string) error 
 		if len(ids) > 0 {
 			return fault.Conflict.New("%s is already linked to source %s: name the account, or unlink it", p, s.Name).With("path", string(p))
 		}
-		l.id, l.known.name = releasedID(s.Name, n.Born), p.Base()
+		l.id, l.known.name = releasedID(s.Name, n.NodeID), p.Base()
 		l.replace(tx, old)
 		return nil
 	}
@@ -162,7 +162,7 @@ func (s *Source) linksFrom(r kv.Reader, cursor string) (iter.Seq[link], error) {
 	}
 	return func(yield func(link) bool) {
 		for l := range links.From(r, s.key(string(first))) {
-			if l.directory != s.into.Born || l.kind != s.Kind || !yield(l) {
+			if l.directory != s.into.NodeID || l.kind != s.Kind || !yield(l) {
 				return
 			}
 		}
@@ -171,7 +171,7 @@ func (s *Source) linksFrom(r kv.Reader, cursor string) (iter.Seq[link], error) {
 
 func (l *link) cursor() string { return hex.EncodeToString([]byte(l.id)) }
 
-func listLinks(v *command.Reading, req *pb.SourceLinksRequest) (*pb.SourceLinksResponse, error) {
+func listLinks(v *command.ReadView, req *pb.SourceLinksRequest) (*pb.SourceLinksResponse, error) {
 	s, err := Find(v, req.Name)
 	if err != nil {
 		return nil, err

@@ -123,7 +123,7 @@ func (l *link) setIdentifiers(ids []string) {
 	l.known.reassignable = slices.DeleteFunc(slices.Clone(l.known.reassignable), func(id string) bool { return !slices.Contains(ids, id) })
 	l.confirm(func(id string) bool { return !slices.Contains(ids, id) })
 	if len(ids) == 0 {
-		l.id, l.known.aliases = vacantPrefix+l.source+" "+strconv.FormatUint(l.principal.Born, 10), nil
+		l.id, l.known.aliases = vacantPrefix+l.source+" "+strconv.FormatUint(l.principal.NodeID, 10), nil
 		return
 	}
 	l.id, l.known.aliases = ids[0], slices.Clone(ids[1:])

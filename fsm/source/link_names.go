@@ -102,7 +102,7 @@ type Realm struct {
 func (s *Source) Realm(r kv.Reader) Realm {
 	var realm Realm
 	for other := range sources.All(r) {
-		if other.into.Born != s.into.Born {
+		if other.into.NodeID != s.into.NodeID {
 			continue
 		}
 		for _, domain := range other.linkRules.domains {

@@ -44,7 +44,7 @@ func account(subject, name string, linkValues ...string) *statev1.SourceUser {
 }
 
 func (r *realm) principalOf(name, id string) (p path.Path) {
-	r.View(func(v *command.Reading) {
+	r.View(func(v *command.ReadView) {
 		s, _ := source.Find(v, name)
 		p = s.Principal(v, id)
 	})
@@ -56,7 +56,7 @@ func (r *realm) wantLogin(user *statev1.SourceUser, want path.Path) {
 	r.t.Helper()
 	r.logins++
 	req := &statev1.AcceptSourceLoginRequest{Source: "sso", Id: fmt.Sprint(r.logins), ExpiresUnixNanos: r.Position().Time + int64(2000*time.Hour), User: user}
-	r.View(func(v *command.Reading) {
+	r.View(func(v *command.ReadView) {
 		s, _ := source.Find(v, "sso")
 		req.Version = s.Version
 	})

@@ -15,7 +15,7 @@ import (
 // ForLogin returns the principal that logs in under a path. Clients send a bare name as /user/NAME. If that
 // principal does not exist, the name means the LDAP directory's user or, at a site without LDAP, the oldest local
 // user of that name. ForLogin returns p if there is no such user.
-func ForLogin(v *command.Reading, p path.Path) path.Path {
+func ForLogin(v *command.ReadView, p path.Path) path.Path {
 	if p.Parent() != tree.Users || identity.IsPrincipal(tree.Find(v, p)) {
 		return p
 	}
@@ -57,7 +57,7 @@ func findOldestLocalUser(v *kv.View, name string) (oldest *tree.Node) {
 			continue
 		}
 		isLocal := len(loginPolicy(v, n.Path).Sources) == 0
-		if isLocal && (oldest == nil || n.Born < oldest.Born) {
+		if isLocal && (oldest == nil || n.NodeID < oldest.NodeID) {
 			oldest = &n
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 func (s *site) wantMeaning(typed, want path.Path) {
 	s.t.Helper()
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		if got := source.ForLogin(v, typed); got != want {
 			s.t.Errorf("the login %s: got %s, want %s", typed, got, want)
 		}

@@ -39,7 +39,7 @@ func TestLoginPolicyLastsWhileThePrincipalIsLinked(t *testing.T) {
 	s := newSite(t)
 	wantPolicy := func(when string, want command.LoginPolicy) {
 		t.Helper()
-		s.View(func(v *command.Reading) {
+		s.View(func(v *command.ReadView) {
 			if got := command.FindLoginPolicy(v, v.Hooks, rosa); !cmp.Equal(got, want) {
 				t.Errorf("%s: got %+v, want %+v", when, got, want)
 			}

@@ -33,7 +33,7 @@ func (s *site) loginStatus(reader *fsmtest.Client, p path.Path) *pb.LoginStatus 
 func (s *site) wantDisabling(reader *fsmtest.Client, p path.Path, want *pb.Disabling) {
 	s.t.Helper()
 	if want != nil {
-		s.View(func(v *command.Reading) { want.UnixNanos = identity.DisabledAt(v, p) })
+		s.View(func(v *command.ReadView) { want.UnixNanos = identity.DisabledAt(v, p) })
 	}
 	if diff := cmp.Diff(want, s.loginStatus(reader, p).Disabling, protocmp.Transform()); diff != "" {
 		s.t.Errorf("the disabling of %s (-want +got):\n%s", p, diff)
@@ -141,7 +141,7 @@ func TestWhichSourcesAdmitTheInvited(t *testing.T) {
 		s := newSite(t)
 		c.config.Name, c.config.Into = "uni", "/user/uni"
 		s.put(c.config)
-		s.View(func(v *command.Reading) {
+		s.View(func(v *command.ReadView) {
 			if got := source.All(v)[0].AdmitsInvited(); got != c.want {
 				t.Errorf("%v: got %t, want %t", c.config, got, c.want)
 			}

@@ -70,9 +70,9 @@ func TestDirectorysSSHKeyCannotAddAnother(t *testing.T) {
 	})
 	bySSH := func() *fsmtest.Client {
 		caller := command.Caller{Principal: rosa, Method: command.BySSH, Key: "key", Issued: s.Position().Time, Session: strings.Repeat("a", identity.SessionDigits)}
-		s.View(func(v *command.Reading) {
+		s.View(func(v *command.ReadView) {
 			subject, _ := identity.SubjectOf(v, rosa)
-			caller.Born, caller.Epoch = subject.Born, identity.CredentialEpoch(v, rosa, subject.Born)
+			caller.NodeID, caller.Epoch = subject.NodeID, identity.CredentialEpoch(v, rosa, subject.NodeID)
 		})
 		return s.As(caller)
 	}
@@ -90,7 +90,7 @@ func TestOwnSSHKeysOfAProvidersUser(t *testing.T) {
 	if err := s.update(user); err != nil {
 		t.Fatal(err)
 	}
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		if _, ok := identity.SubjectOf(v, rosa); !ok {
 			t.Fatal("rosa was not created")
 		}

@@ -39,14 +39,14 @@ func restoreSource(tx *command.Tx, r *command.Restore, saved Source) (kept bool)
 	newer := ok && r.SharedIndex > 0 && current.Version > saved.Version
 	switch {
 	// The cluster has removed the source since the backup, or replaced it with one of another kind or directory.
-	case !ok && r.Knew(saved.Version), newer && (current.Kind != saved.Kind || current.into.Born != saved.into.Born):
+	case !ok && r.Knew(saved.Version), newer && (current.Kind != saved.Kind || current.into.NodeID != saved.into.NodeID):
 		sources.Delete(tx.Tx, kv.StringKey(saved.Name))
 		statuses.Delete(tx.Tx, kv.StringKey(saved.Name))
 		return false
 	// The cluster has newer settings, and the restored seed can decrypt their secret.
 	case newer && identity.SameSeed(tx, r.Cluster):
 		current.into = saved.into // it may have been renamed
-		if current.by.Born == saved.by.Born {
+		if current.by.NodeID == saved.by.NodeID {
 			current.by = saved.by
 		}
 		sources.Put(tx.Tx, current)

@@ -245,7 +245,7 @@ func remove(tx *command.Tx, req *pb.RemoveSourceRequest) (*pb.RemoveSourceRespon
 	return &pb.RemoveSourceResponse{Index: tx.Index}, nil
 }
 
-func list(v *command.Reading, _ *pb.SourcesRequest) (*pb.SourcesResponse, error) {
+func list(v *command.ReadView, _ *pb.SourcesRequest) (*pb.SourcesResponse, error) {
 	res := &pb.SourcesResponse{}
 	for s := range sources.All(v) {
 		status := s.Status(v)

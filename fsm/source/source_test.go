@@ -71,7 +71,7 @@ func (s *site) want(user *statev1.SourceUser, want ...string) {
 		s.t.Fatal(err)
 	}
 	var got []string
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		for _, role := range identity.Applied(v, rosa) {
 			got = append(got, string(role.Role))
 		}
@@ -216,7 +216,7 @@ func TestMapping(t *testing.T) {
 		"hpc-physics": "/project/physics", "HPC-Physics": "/project/physics", "cn=a.b,dc=org": "/role/staff",
 		"cn=aXb,dc=org": "", "my-hpc-physics": "", "hpc-..": "", "r-in/physics/+manager": "",
 	} {
-		s.View(func(v *command.Reading) {
+		s.View(func(v *command.ReadView) {
 			if found, _ := mapper.Map(v, group); strings.Join(found, " ") != want {
 				t.Errorf("%s maps to %q, want %q", group, found, want)
 			}
@@ -231,7 +231,7 @@ func TestRemovingAMappedGrantNamesItsSource(t *testing.T) {
 		t.Helper()
 		left := fsmtest.Must(s.Operator, project.RemoveMember, &pb.RemoveMemberRequest{Project: "/project/physics", Principal: string(rosa)})
 		drop := &pb.Unannotate{Path: string(rosa), Tag: "applied-role"}
-		s.View(func(v *command.Reading) { drop.Unique = identity.Applied(v, rosa)[0].Unique })
+		s.View(func(v *command.ReadView) { drop.Unique = identity.Applied(v, rosa)[0].Unique })
 		dropped := fsmtest.Must(s.Operator, acl.Change, &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Unannotate{Unannotate: drop}}}})
 		if left.GrantedBy != want || dropped.Changed[0].GrantedBy != want {
 			t.Errorf("got the sources %q and %q, want %q", left.GrantedBy, dropped.Changed[0].GrantedBy, want)
@@ -264,7 +264,7 @@ func TestAdoptedImportHasNoEndDate(t *testing.T) {
 	}
 	s.Wait(2 * calendar.Day)
 	s.Apply()
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		if len(project.ProjectsOf(v, rosa)) == 0 {
 			t.Error("the membership has ended, although she is in the group")
 		}

@@ -17,7 +17,7 @@ func TestNewestCompleteBackupCounts(t *testing.T) {
 	for _, index := range []uint64{newest, newest - 1} {
 		fsmtest.Must(m.Cluster, system.CompleteBackup, &statev1.CompleteBackupRequest{SnapshotIndex: index})
 	}
-	m.View(func(view *command.Reading) {
+	m.View(func(view *command.ReadView) {
 		if got := system.BackupsOf(view).LastIndex; got != newest {
 			t.Errorf("the last backup has index %d, want %d", got, newest)
 		}

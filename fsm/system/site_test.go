@@ -15,7 +15,7 @@ func TestOnlyARebuildRaisesTheGeneration(t *testing.T) {
 	m.Upgrade()
 	fsmtest.Must(m.Cluster, system.RaiseGeneration, &statev1.RaiseGenerationRequest{Principal: "/user/operator", HighestSeen: 7})
 	var site system.Site
-	m.View(func(view *command.Reading) { site = system.SiteOf(view) })
+	m.View(func(view *command.ReadView) { site = system.SiteOf(view) })
 	if site.ID == 0 || site.Generation != 0 || site.TookOver {
 		t.Errorf("got %+v, want a site of generation 0 that has not taken over", site)
 	}

@@ -170,6 +170,6 @@ func Inherit(tx *command.Tx, cluster kv.Reader) {
 }
 
 // administer is the empty body of the queries that only check a permission.
-func administer(*command.Reading, *pb.StatusRequest) (*pb.StatusResponse, error) {
+func administer(*command.ReadView, *pb.StatusRequest) (*pb.StatusResponse, error) {
 	return &pb.StatusResponse{}, nil
 }

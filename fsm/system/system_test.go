@@ -84,7 +84,7 @@ func TestRemovedNodes(t *testing.T) {
 func removeAndAdmitNodes(t *testing.T, m *fsmtest.Machine) {
 	removed := func(want string) {
 		t.Helper()
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if got := strings.Join(system.RemovedNodes(v), " "); got != want {
 				t.Errorf("the removed nodes are %q, want %q", got, want)
 			}

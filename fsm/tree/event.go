@@ -47,7 +47,7 @@ func (e *Event) fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = kv.List(f.Bool(&e.TakesGrants), &e.Strict, maxSets, setFields)
-	return kv.List(f, &e.Denied, MaxEventRoles, func(born *uint64, f kv.Fields) kv.Fields { return f.Uint(born) })
+	return kv.List(f, &e.Denied, MaxEventRoles, func(nodeID *uint64, f kv.Fields) kv.Fields { return f.Uint(nodeID) })
 }
 
 // What is the type of an event.
@@ -160,7 +160,7 @@ func deniedView(tx *command.Tx, p path.Path) (denied []uint64) {
 		}
 		for rule := range permission.Denials.At(tx, above) {
 			if rule.Has(tx.Time, command.View) {
-				denied = append(denied, rule.Subject.Born)
+				denied = append(denied, rule.Subject.NodeID)
 			}
 			if len(denied) > MaxEventRoles {
 				return denied

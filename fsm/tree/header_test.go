@@ -404,7 +404,7 @@ func TestRecordsComeBack(t *testing.T) {
 		ID: command.ID{Index: 1, Counter: 2}, Nanos: 3, What: Moved, Path: "/data/b", From: "/data/a",
 		Tag: "note", Unique: 4, Sets: sets, Hidden: true,
 	}, (*Event).fields)
-	node := Node{Path: "/data/x", Kind: Account, Created: 7, Born: 8}
+	node := Node{Path: "/data/x", Kind: Account, Created: 7, NodeID: 8}
 	got, err := kv.Decode(kv.Append(nil, node.fields), (*Node).fields)
 	if diff := cmp.Diff(node, got); diff != "" || err != nil {
 		t.Errorf("a node comes back changed, with the error %v (-want +got):\n%s", err, diff)

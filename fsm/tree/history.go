@@ -42,12 +42,12 @@ func EarlierClauses(v *kv.PastView, p path.Path) iter.Seq2[kv.Moment, []Clause] 
 }
 
 // ArrivedAt returns when the node at p got that path, by being created or renamed. That is the last change before
-// which the path was unused, or had a node with another id (Born). ok is false if the history does not reach back
+// which the path was unused, or had a node with another id (NodeID). ok is false if the history does not reach back
 // that far.
 func ArrivedAt(v *kv.PastView, p path.Path) (m kv.Moment, ok bool) {
-	born := RefTo(v, p).Born
+	nodeID := RefTo(v, p).NodeID
 	for moment, before := range nodes.Earlier(v, p) {
-		if before == nil || before.Born != born {
+		if before == nil || before.NodeID != nodeID {
 			return moment, true
 		}
 	}

@@ -33,7 +33,7 @@ func relocate(tx *command.Tx, n *Node, to path.Path) {
 		renames.Put(tx.Tx, renamedTo(tx, n, to))
 	}
 	nodes.Delete(tx.Tx, n.Path)
-	nodes.Insert(tx.Tx, Node{Path: to, Kind: n.Kind, Created: n.Created, Born: n.Born})
+	nodes.Insert(tx.Tx, Node{Path: to, Kind: n.Kind, Created: n.Created, NodeID: n.NodeID})
 	if stored, ok := texts.Get(tx, n.Path); ok {
 		texts.Delete(tx.Tx, n.Path)
 		stored.path = to

@@ -14,7 +14,7 @@ import (
 
 // This file exports and erases the personal data in the tree. An erasure replaces the person's name with a
 // pseudonym, which the code calls an alias. An Erase function returns true to keep the record with its edits, and
-// false to delete the record. Person.ID is the id of the person's node, which records store as "born".
+// false to delete the record. Person.ID is the id of the person's node, which records store as NodeID.
 
 // Personal exports and erases a person's data in the tree's tables.
 var Personal = &personal.Hook{Begin: reserveAlias, Rules: []personal.TableRule{
@@ -48,7 +48,7 @@ func checkNotAlias(tx *command.Tx, p path.Path) error {
 
 // eraseRenames replaces the person's current and former names with the pseudonym in their rename record.
 func eraseRenames(_ *command.Tx, p *personal.Person, row *renamed) (keep bool) {
-	if row.born != p.ID {
+	if row.nodeID != p.ID {
 		return true
 	}
 	row.path = p.AliasOf(row.path)

@@ -14,17 +14,17 @@ import (
 type Ref struct {
 	// Path is where the node was when the reference was made.
 	Path path.Path
-	// Born is the node's unique id, which survives renames and is never reused. It is 0 if no node was at Path.
-	Born uint64
+	// NodeID is the node's unique id, which survives renames and is never reused. It is 0 if no node was at Path.
+	NodeID uint64
 }
 
 // Fields encodes or decodes the reference. It is a [kv.Layout].
-func (ref *Ref) Fields(f kv.Fields) kv.Fields { return f.Path(&ref.Path).Uint(&ref.Born) }
+func (ref *Ref) Fields(f kv.Fields) kv.Fields { return f.Path(&ref.Path).Uint(&ref.NodeID) }
 
 // RefTo returns a reference to the node at p.
 func RefTo(r kv.Reader, p path.Path) Ref {
 	if n := Find(r, p); n != nil {
-		return Ref{p, n.Born}
+		return Ref{p, n.NodeID}
 	}
 	return Ref{Path: p}
 }
@@ -33,7 +33,7 @@ func RefTo(r kv.Reader, p path.Path) Ref {
 // A node that was created after that index is not the one that the record means.
 func RefAsOf(r kv.Reader, p path.Path, index uint64) Ref {
 	if n := Find(r, p); n != nil && n.Created <= index {
-		return Ref{p, n.Born}
+		return Ref{p, n.NodeID}
 	}
 	return Ref{Path: p}
 }
@@ -41,13 +41,13 @@ func RefAsOf(r kv.Reader, p path.Path, index uint64) Ref {
 // Find returns the node under its current path, or nil if it was removed. Renames before format 3
 // were not recorded, so they look like removals.
 func (ref Ref) Find(r kv.Reader) *Node {
-	if ref.Born == 0 {
+	if ref.NodeID == 0 {
 		return nil
 	}
-	if n := Find(r, ref.Path); n != nil && n.Born == ref.Born {
+	if n := Find(r, ref.Path); n != nil && n.NodeID == ref.NodeID {
 		return n
 	}
-	if renamed, ok := renames.Get(r, bornKey(ref.Born)); ok {
+	if renamed, ok := renames.Get(r, nodeIDKey(ref.NodeID)); ok {
 		return Find(r, renamed.path)
 	}
 	return nil
@@ -76,16 +76,16 @@ func renamedAfter(r kv.Reader, n *Node, index uint64) bool {
 	if n.Kind == Account || n.Kind == Kept { // they cannot be renamed
 		return false
 	}
-	record, _ := renames.Get(r, bornKey(n.Born))
+	record, _ := renames.Get(r, nodeIDKey(n.NodeID))
 	return record.index > index
 }
 
 // MaxFormerPaths is how many different paths a node may have had before its current one.
 const MaxFormerPaths = 100
 
-// renamed records the current and former paths of a node that has been renamed. born is the node's id.
+// renamed records the current and former paths of a node that has been renamed. nodeID is the node's id.
 type renamed struct {
-	born   uint64
+	nodeID uint64
 	path   path.Path
 	former []path.Path
 	// index is the log index of the last rename.
@@ -93,18 +93,18 @@ type renamed struct {
 }
 
 func (x *renamed) fields(f kv.Fields) kv.Fields {
-	return f.Uint(&x.born).Path(&x.path).Paths(&x.former, MaxFormerPaths).Uint(&x.index)
+	return f.Uint(&x.nodeID).Path(&x.path).Paths(&x.former, MaxFormerPaths).Uint(&x.index)
 }
 
-// bornKey is a node id (Node.Born) that is used as the key of a table.
-type bornKey = kv.Uint64Key
+// nodeIDKey is a node id (Node.NodeID) that is used as the key of a table.
+type nodeIDKey = kv.Uint64Key
 
-var renames = kv.NewTable(&Schema, "tree/renamed", (*renamed).fields, func(x renamed) bornKey { return bornKey(x.born) }, 0)
+var renames = kv.NewTable(&Schema, "tree/renamed", (*renamed).fields, func(x renamed) nodeIDKey { return nodeIDKey(x.nodeID) }, 0)
 
 // Paths returns every path that the node has had, for searching an index that is keyed by path.
-// Other nodes may have had these paths too, so compare Born in the records found.
+// Other nodes may have had these paths too, so compare NodeID in the records found.
 func (ref Ref) Paths(r kv.Reader) []path.Path {
-	if record, ok := renames.Get(r, bornKey(ref.Born)); ok {
+	if record, ok := renames.Get(r, nodeIDKey(ref.NodeID)); ok {
 		return append([]path.Path{record.path}, record.former...)
 	}
 	return []path.Path{ref.Path}
@@ -112,15 +112,15 @@ func (ref Ref) Paths(r kv.Reader) []path.Path {
 
 // LastRenamed returns the log index at which the node was last renamed, or 0.
 func (ref Ref) LastRenamed(r kv.Reader) uint64 {
-	record, _ := renames.Get(r, bornKey(ref.Born))
+	record, _ := renames.Get(r, nodeIDKey(ref.NodeID))
 	return record.index
 }
 
 // renamedTo returns the record to store when n is renamed. The new path is left out of the former paths, so
 // renaming a node back does not make that list longer.
 func renamedTo(tx *command.Tx, n *Node, to path.Path) renamed {
-	former := slices.DeleteFunc(Ref{n.Path, n.Born}.Paths(tx), func(p path.Path) bool { return p == to })
-	return renamed{n.Born, to, former, tx.Index}
+	former := slices.DeleteFunc(Ref{n.Path, n.NodeID}.Paths(tx), func(p path.Path) bool { return p == to })
+	return renamed{n.NodeID, to, former, tx.Index}
 }
 
 // CheckRemove asks every domain (a part of the state machine, such as the ledger) whether the node at p may be

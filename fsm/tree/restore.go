@@ -7,7 +7,7 @@ import (
 )
 
 // This file compares a backup that is being restored (r.Backup) with the running cluster's state (r.Cluster).
-// r.Knew(index) reports whether the two share the log up to that index. Only then does a node id (Born) from that
+// r.Knew(index) reports whether the two share the log up to that index. Only then does a node id (NodeID) from that
 // index mean the same node in both states.
 
 var ruleKind = command.AccessKind{Name: "paths with their old access rules", List: "acl describe PATH"}
@@ -46,12 +46,12 @@ func Counterpart(r *command.Restore, saved *Node) *Node {
 	if !r.Knew(saved.Created) {
 		return nil
 	}
-	if saved.Born == 0 { // the root
+	if saved.NodeID == 0 { // the root
 		return Find(r.Cluster, saved.Path)
 	}
 	// An earlier restore may have taken the cluster back to one of the node's former paths.
-	for _, p := range (Ref{saved.Path, saved.Born}).Paths(r.Backup) {
-		if n := (Ref{p, saved.Born}).Find(r.Cluster); n != nil {
+	for _, p := range (Ref{saved.Path, saved.NodeID}).Paths(r.Backup) {
+		if n := (Ref{p, saved.NodeID}).Find(r.Cluster); n != nil {
 			return n
 		}
 	}

@@ -32,7 +32,7 @@ type Search struct {
 }
 
 // Paths returns the allowed paths in order.
-func (s *Search) Paths(v *command.Reading) iter.Seq[path.Path] {
+func (s *Search) Paths(v *command.ReadView) iter.Seq[path.Path] {
 	if s.Exempt {
 		return s.walk(v, new(atomic.Int64))
 	}

@@ -22,16 +22,16 @@ var projectsByID = kv.NewSearchIndex(&Schema, nodes, "tree/project_by_id", func(
 	if !IsProject(n.Path) {
 		return nil
 	}
-	return []uint32{idTerm(n.Born)}
+	return []uint32{idTerm(n.NodeID)}
 })
 
 // idTerm hashes a node's id, by multiplying it by 2^64 divided by the golden ratio.
-func idTerm(born uint64) uint32 { return uint32(born * 0x9e3779b97f4a7c15 >> 32) }
+func idTerm(nodeID uint64) uint32 { return uint32(nodeID * 0x9e3779b97f4a7c15 >> 32) }
 
-// ProjectWithID returns the path of the project with an id (Node.Born), or "".
-func ProjectWithID(v *kv.View, born uint64) path.Path {
-	for n := range projectsByID.Scan(v, idTerm(born)) {
-		if n.Born == born {
+// ProjectWithID returns the path of the project with an id (Node.NodeID), or "".
+func ProjectWithID(v *kv.View, nodeID uint64) path.Path {
+	for n := range projectsByID.Scan(v, idTerm(nodeID)) {
+		if n.NodeID == nodeID {
 			return n.Path
 		}
 	}

@@ -56,7 +56,7 @@ const (
 
 // newSpanIndex builds the index for an operation. It returns nil if more than maxNodes nodes have clauses, or
 // if the index would need more than maxBytes.
-func newSpanIndex(v *command.Reading, o command.Operation, maxNodes int64, maxBytes int) *spanIndex {
+func newSpanIndex(v *command.ReadView, o command.Operation, maxNodes int64, maxBytes int) *spanIndex {
 	x := &spanIndex{
 		byRole:     map[path.Path]*roleSpans{anyRole: {}},
 		nodesStamp: nodes.Stamp(v), until: math.MaxInt64, bytesLeft: maxBytes,
@@ -87,7 +87,7 @@ func newSpanIndex(v *command.Reading, o command.Operation, maxNodes int64, maxBy
 
 // findCuts returns the sorted keys at which the spans start and end. It returns nil if more than maxNodes nodes
 // have clauses, or if the index runs out of memory.
-func (x *spanIndex) findCuts(v *command.Reading, maxNodes int64) []path.Path {
+func (x *spanIndex) findCuts(v *command.ReadView, maxNodes int64) []path.Path {
 	var cuts []path.Path
 	addRange := func(start, end path.Path) {
 		cuts = append(cuts, start, end)

@@ -57,7 +57,7 @@ func spanCacheOf(r kv.Reader, o command.Operation) *spanCache {
 
 // buildIfWorthwhile builds an index only after searches have wasted more work than the build would cost. Otherwise,
 // clauses that change frequently would be indexed again for every search.
-func (c *spanCache) buildIfWorthwhile(v *command.Reading, o command.Operation) {
+func (c *spanCache) buildIfWorthwhile(v *command.ReadView, o command.Operation) {
 	if c.wasted.Load() <= c.nextAttempt.Load() || !isIndexing.CompareAndSwap(false, true) {
 		return
 	}

@@ -9,14 +9,14 @@ import (
 	"acquired/fsm/core/path"
 )
 
-func (s *state) reading(t *testing.T) *command.Reading {
+func (s *state) reading(t *testing.T) *command.ReadView {
 	view := s.store.View()
 	t.Cleanup(view.Close)
-	return &command.Reading{View: view, Time: s.now}
+	return &command.ReadView{View: view, Time: s.now}
 }
 
 // ruledFiles returns a tree in which each file has a rule that names the same roles.
-func ruledFiles(t *testing.T, files, roles int) *command.Reading {
+func ruledFiles(t *testing.T, files, roles int) *command.ReadView {
 	var set []path.Path
 	for i := range roles {
 		set = append(set, path.Path(fmt.Sprint("/role/", i)))
@@ -53,7 +53,7 @@ func TestIndexMemoryIsBounded(t *testing.T) {
 
 func TestIndexIsBuiltOneAtATimeAndCanBeCancelled(t *testing.T) {
 	v := ruledFiles(t, 2000, MaxSetRoles)
-	build := func(v *command.Reading) (isBuilt bool) {
+	build := func(v *command.ReadView) (isBuilt bool) {
 		var cache spanCache
 		cache.wasted.Store(1 << 30)
 		cache.buildIfWorthwhile(v, command.View)

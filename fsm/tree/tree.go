@@ -51,16 +51,16 @@ type Node struct {
 	Kind Kind
 	// Created is the log index at which the node was created.
 	Created uint64
-	// Born is the node's unique id. It survives a rename, and is never reused: a node that is removed and
+	// NodeID is the node's unique id. It survives a rename, and is never reused: a node that is removed and
 	// created again gets a new one. Its high bits are Created, and its low bits number the nodes that
 	// were created at that index.
-	Born uint64
+	NodeID uint64
 	// Memo caches values that are derived from the state. It is not stored or replicated.
 	Memo *Memo
 }
 
 func (n *Node) fields(f kv.Fields) kv.Fields {
-	return f.Path(&n.Path).Uint8((*uint8)(&n.Kind)).Uint(&n.Created, &n.Born)
+	return f.Path(&n.Path).Uint8((*uint8)(&n.Kind)).Uint(&n.Created, &n.NodeID)
 }
 
 // Memo caches a node's access policies and the roles that it holds. All versions of the state that contain
@@ -217,17 +217,17 @@ func Count(r kv.Reader) uint64 {
 	return c.nodes
 }
 
-// sequenceBits is the number of low bits of Node.Born that number the nodes created at one log index.
+// sequenceBits is the number of low bits of Node.NodeID that number the nodes created at one log index.
 const sequenceBits = 20
 
 // maxCreatedPerIndex is the maximum number of nodes that one log entry can create.
 const maxCreatedPerIndex = 1<<sequenceBits - 1
 
-// IndexOfBirth returns the log index at which a node was created, given its id (Node.Born).
-func IndexOfBirth(born uint64) uint64 { return born >> sequenceBits }
+// IndexOfBirth returns the log index at which a node was created, given its id (Node.NodeID).
+func IndexOfBirth(nodeID uint64) uint64 { return nodeID >> sequenceBits }
 
 // allocateNodeID counts a new node and returns its id. It enforces MaxNodes and maxCreatedPerIndex.
-func allocateNodeID(tx *command.Tx) (born uint64, err error) {
+func allocateNodeID(tx *command.Tx) (nodeID uint64, err error) {
 	c, _ := counts.Get(tx, countsKey)
 	if c.lastIndex != tx.Index {
 		c.lastIndex = tx.Index
@@ -266,14 +266,14 @@ func Create(tx *command.Tx, p path.Path, kind Kind) error {
 			return err
 		}
 	}
-	born, err := allocateNodeID(tx)
+	nodeID, err := allocateNodeID(tx)
 	if err != nil {
 		return err
 	}
-	if err := nodeLimit.Charge(tx, callerOf(tx), bornKey(born)); err != nil {
+	if err := nodeLimit.Charge(tx, callerOf(tx), nodeIDKey(nodeID)); err != nil {
 		return err
 	}
-	nodes.Insert(tx.Tx, Node{Path: p, Kind: kind, Created: tx.Index, Born: born})
+	nodes.Insert(tx.Tx, Node{Path: p, Kind: kind, Created: tx.Index, NodeID: nodeID})
 	recordEvent(tx, Event{What: Created, Path: p})
 	for i := range tx.Hooks {
 		if hook := tx.Hooks[i].Create; hook != nil {
@@ -299,7 +299,7 @@ func checkTopLevel(p path.Path, kind Kind, allowed []path.Path) error {
 // the path becomes the account.
 func OpenAccount(tx *command.Tx, p path.Path) error {
 	if n := Find(tx, p); n != nil && n.Kind == Directory {
-		nodes.Put(tx.Tx, Node{Path: p, Kind: Account, Created: n.Created, Born: n.Born})
+		nodes.Put(tx.Tx, Node{Path: p, Kind: Account, Created: n.Created, NodeID: n.NodeID})
 		recordEvent(tx, Event{What: Created, Path: p})
 		return nil
 	}
@@ -319,7 +319,7 @@ func CloseAccount(tx *command.Tx, p path.Path) {
 		return
 	}
 	recordEvent(tx, Event{What: Removed, Path: p})
-	nodes.Put(tx.Tx, Node{Path: p, Kind: Directory, Created: n.Created, Born: n.Born})
+	nodes.Put(tx.Tx, Node{Path: p, Kind: Directory, Created: n.Created, NodeID: n.NodeID})
 }
 
 // Keep creates a Kept node. An existing leaf at the path is converted, and retains its id and annotations.
@@ -328,7 +328,7 @@ func Keep(tx *command.Tx, p path.Path) error {
 	if n == nil || n.Kind != Leaf {
 		return Create(tx, p, Kept)
 	}
-	nodes.Put(tx.Tx, Node{Path: p, Kind: Kept, Created: n.Created, Born: n.Born})
+	nodes.Put(tx.Tx, Node{Path: p, Kind: Kept, Created: n.Created, NodeID: n.NodeID})
 	recordEvent(tx, Event{What: Created, Path: p})
 	return nil
 }
@@ -364,12 +364,12 @@ func Delete(tx *command.Tx, p path.Path) {
 		hook(tx, n)
 	}
 	keepContact(tx, n)
-	renames.Delete(tx.Tx, bornKey(n.Born))
-	nodeLimit.Release(tx, bornKey(n.Born))
+	renames.Delete(tx.Tx, nodeIDKey(n.NodeID))
+	nodeLimit.Release(tx, nodeIDKey(n.NodeID))
 	// Record the event before deleting the node's rules, which decide who may see it.
 	recordEvent(tx, Event{What: Removed, Path: p})
-	asRemovalWork(tx, func() { permission.Forget(tx, permission.Node{Path: p, Born: n.Born}) })
-	retiredVersions.Delete(tx.Tx, bornKey(n.Born))
+	asRemovalWork(tx, func() { permission.Forget(tx, permission.Node{Path: p, NodeID: n.NodeID}) })
+	retiredVersions.Delete(tx.Tx, nodeIDKey(n.NodeID))
 	nodes.Delete(tx.Tx, p)
 	texts.Delete(tx.Tx, p)
 	clauseTable.Delete(tx.Tx, p)

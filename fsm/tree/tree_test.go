@@ -190,10 +190,10 @@ func TestBirths(t *testing.T) {
 	make := func(tx *command.Tx) error {
 		err := Create(tx, "/user/x", Leaf)
 		n := Find(tx, "/user/x")
-		if seen[n.Born] || IndexOfBirth(n.Born) != tx.Index || n.Created != tx.Index {
+		if seen[n.NodeID] || IndexOfBirth(n.NodeID) != tx.Index || n.Created != tx.Index {
 			t.Errorf("at index %d %+v is made, after %v", tx.Index, n, seen)
 		}
-		seen[n.Born] = true
+		seen[n.NodeID] = true
 		return err
 	}
 	for range 2 {

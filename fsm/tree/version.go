@@ -32,16 +32,16 @@ func (t *retiredTag) fields(f kv.Fields) kv.Fields { return f.Text(&t.tag).Uint(
 
 // retiredTags is the record of one node's retired annotations.
 type retiredTags struct {
-	born uint64 // the node's id
-	tags []retiredTag
+	nodeID uint64 // the node's id
+	tags   []retiredTag
 }
 
 func (retired *retiredTags) fields(f kv.Fields) kv.Fields {
-	return kv.List(f.Uint(&retired.born), &retired.tags, maxRetiredTags+1, (*retiredTag).fields)
+	return kv.List(f.Uint(&retired.nodeID), &retired.tags, maxRetiredTags+1, (*retiredTag).fields)
 }
 
 var retiredVersions = kv.NewTable(&Schema, "tree/retired_version", (*retiredTags).fields,
-	func(retired retiredTags) bornKey { return bornKey(retired.born) }, kv.Resident).Since(retiredFormat)
+	func(retired retiredTags) nodeIDKey { return nodeIDKey(retired.nodeID) }, kv.Resident).Since(retiredFormat)
 
 var _ = facts.Ignore(facts.Derived, retiredVersions)
 
@@ -86,8 +86,8 @@ func SeparateVersions[A any](tx *command.Tx, p path.Path, before, after []A, hea
 	if n == nil { // clauses can be written before their node is created
 		return
 	}
-	stored, _ := retiredVersions.Get(tx, bornKey(n.Born))
-	retired := retiredTags{born: n.Born, tags: slices.Clone(stored.tags)}
+	stored, _ := retiredVersions.Get(tx, nodeIDKey(n.NodeID))
+	retired := retiredTags{nodeID: n.NodeID, tags: slices.Clone(stored.tags)}
 	isNew := slices.Repeat([]bool{true}, len(after))
 	for i := range before {
 		old := &before[i]

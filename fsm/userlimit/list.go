@@ -22,7 +22,7 @@ func mayList(r kv.Reader, req *pb.ListUserLimitsRequest) ([]command.Need, error)
 	return command.Public(r, req)
 }
 
-func list(v *command.Reading, req *pb.ListUserLimitsRequest) (*pb.ListUserLimitsResponse, error) {
+func list(v *command.ReadView, req *pb.ListUserLimitsRequest) (*pb.ListUserLimitsResponse, error) {
 	var principal path.Path
 	if req.Principal != "" {
 		principal, _ = identity.ParsePrincipal(req.Principal)
@@ -56,21 +56,21 @@ func limitsAt(r kv.Reader) []*userlimit.Limit {
 	return append(userlimit.All(), userlimit.Work)
 }
 
-func mayView(v *command.Reading, p path.Path) bool {
+func mayView(v *command.ReadView, p path.Path) bool {
 	return acl.Allow(v, &v.Caller, v.Time, []command.Need{{Operation: command.View, Path: p}}) == nil
 }
 
 // visibleUser returns the user under its current path. ok is false if it was removed, or if the
 // caller may not View it.
-func visibleUser(v *command.Reading, u userlimit.User) (current userlimit.User, ok bool) {
-	if u.Born == 0 { // never in the tree
+func visibleUser(v *command.ReadView, u userlimit.User) (current userlimit.User, ok bool) {
+	if u.NodeID == 0 { // never in the tree
 		return u, v.Caller.Operator
 	}
 	n := tree.Ref(u).Find(v)
 	if n == nil {
 		return u, false
 	}
-	return userlimit.User{Path: n.Path, Born: n.Born}, mayView(v, n.Path)
+	return userlimit.User{Path: n.Path, NodeID: n.NodeID}, mayView(v, n.Path)
 }
 
 func statusOf(r kv.Reader, l *userlimit.Limit, u userlimit.User) *pb.UserLimitStatus {
@@ -82,7 +82,7 @@ func statusOf(r kv.Reader, l *userlimit.Limit, u userlimit.User) *pb.UserLimitSt
 
 // listGeneral returns the limits that apply to everyone. Each comes with the visible user who has the highest
 // usage, among the users without their own setting.
-func listGeneral(v *command.Reading) (statuses []*pb.UserLimitStatus) {
+func listGeneral(v *command.ReadView) (statuses []*pb.UserLimitStatus) {
 	limits := limitsAt(v)
 	for _, l := range limits {
 		statuses = append(statuses, statusOf(v, l, userlimit.User{}))
@@ -105,7 +105,7 @@ func listGeneral(v *command.Reading) (statuses []*pb.UserLimitStatus) {
 }
 
 // listExceptions returns the limits that are set for single principals.
-func listExceptions(v *command.Reading) (statuses []*pb.UserLimitStatus) {
+func listExceptions(v *command.ReadView) (statuses []*pb.UserLimitStatus) {
 	for s := range userlimit.Settings(v) {
 		if s.User == (userlimit.User{}) {
 			continue

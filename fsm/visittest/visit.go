@@ -66,7 +66,7 @@ func noteEnter(req *visitpb.EnterRequest) *command.Note {
 	return &command.Note{What: "enter " + req.Id, Accounts: []path.Path{path.Path(req.Account)}}
 }
 
-func seeGuest(r *command.Reading, req *visitpb.GuestRequest) (*visitpb.GuestResponse, error) {
+func seeGuest(r *command.ReadView, req *visitpb.GuestRequest) (*visitpb.GuestResponse, error) {
 	v, ok := visits.Get(r, path.Path(req.Account))
 	if !ok {
 		return nil, fault.NotFound.New("the guest of %s is not in the house", req.Account)

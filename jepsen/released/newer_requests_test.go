@@ -76,12 +76,12 @@ func newerRequests(t *testing.T, released map[string]bool) (all []newerRequest) 
 		for i := range service.Methods().Len() {
 			m := service.Methods().Get(i)
 			call, _ := api.Find(fmt.Sprintf("/%s/%s", service.FullName(), m.Name()))
-			alone[call.Command] = call.Alone
+			alone[call.Command] = call.Unbatched
 			if call.Read || m.IsStreamingClient() || m.IsStreamingServer() {
 				continue
 			}
 			for _, v := range newerVariants(call.Name, m.Input(), released) {
-				all = append(all, newerRequest{v.what, call.Name, v.message, !call.Alone})
+				all = append(all, newerRequest{v.what, call.Name, v.message, !call.Unbatched})
 				packed := &anypb.Any{TypeUrl: "type.googleapis.com/" + string(m.Input().FullName()), Value: encode(v.message)}
 				all = append(all, newerRequest{v.what + " for approval", pb.Request_Make_FullMethodName, &pb.MakeRequestRequest{Command: packed}, false})
 			}

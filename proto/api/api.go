@@ -24,15 +24,15 @@ type Call struct {
 	Command string
 	// Read is set if the call has no side effects.
 	Read bool
-	// Alone is set for streams, and for calls in which the node does more than run one command or query. Of these
+	// Unbatched is set for streams, and for calls in which the node does more than run one command or query. Of these
 	// calls, only Usage.Reserve can be batched.
-	Alone bool
+	Unbatched bool
 	// Open is set if the call needs no authentication.
 	Open bool
-	// Unhurried is set if the call may take minutes, so that only the caller's deadline limits it.
-	Unhurried bool
-	// Brief is set for a cheap read, which Batch.Read accepts.
-	Brief bool
+	// NoAttemptTimeout is set if the call may take minutes, so that only the caller's deadline limits it.
+	NoAttemptTimeout bool
+	// Batchable is set for a cheap read, which Batch.Read accepts.
+	Batchable bool
 }
 
 // Method returns the descriptor of the API method with the given full gRPC name.
@@ -52,13 +52,13 @@ func Find(name string) (Call, bool) {
 	options, _ := m.Options().(*descriptorpb.MethodOptions)
 	callOptions, _ := proto.GetExtension(options, pb.E_Call).(*pb.CallOptions)
 	return Call{
-		Name:      name,
-		Command:   cmp.Or(callOptions.GetCommand(), strings.ToLower(string(m.Parent().Name()))+"."+snakeCase(string(m.Name()))),
-		Read:      options.GetIdempotencyLevel() == descriptorpb.MethodOptions_NO_SIDE_EFFECTS,
-		Alone:     callOptions.GetAlone() || m.IsStreamingClient() || m.IsStreamingServer(),
-		Open:      callOptions.GetOpen(),
-		Unhurried: callOptions.GetUnhurried(),
-		Brief:     callOptions.GetBrief(),
+		Name:             name,
+		Command:          cmp.Or(callOptions.GetCommand(), strings.ToLower(string(m.Parent().Name()))+"."+snakeCase(string(m.Name()))),
+		Read:             options.GetIdempotencyLevel() == descriptorpb.MethodOptions_NO_SIDE_EFFECTS,
+		Unbatched:        callOptions.GetAlone() || m.IsStreamingClient() || m.IsStreamingServer(),
+		Open:             callOptions.GetOpen(),
+		NoAttemptTimeout: callOptions.GetUnhurried(),
+		Batchable:        callOptions.GetBrief(),
 	}, true
 }
 

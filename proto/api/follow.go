@@ -10,7 +10,7 @@ import (
 
 // Followable reports whether the call is a plain query of the state, as Live.Follow requires. A node also refuses
 // the few queries that it audits or rate-limits, and verifications.
-func (c Call) Followable() bool { return c.Read && !c.Alone }
+func (c Call) Followable() bool { return c.Read && !c.Unbatched }
 
 // AnswerDigest identifies the content of a read's response. It leaves out the fields that only name the index at
 // which the read ran, because they differ after every write.

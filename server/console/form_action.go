@@ -94,7 +94,7 @@ func (a *action) newRequest() protoreflect.Message {
 // requestable reports whether the call can be stored until somebody approves it.
 func (a *action) requestable() bool {
 	call, _ := api.Find(a.call)
-	return !call.Read && (!call.Alone || a.forApproval != nil) && a.perform == nil
+	return !call.Read && (!call.Unbatched || a.forApproval != nil) && a.perform == nil
 }
 
 // formAddress returns the address of an action, with pairs of input names and values.

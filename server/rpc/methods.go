@@ -83,8 +83,8 @@ func methodsOf(server *grpc.Server, authenticateHealth bool, insideCalls []strin
 }
 
 func describeMethod(service string, m grpc.MethodInfo, authenticateHealth bool, insideCalls []string) methodInfo {
-	// c comes from the method's options in its .proto file. Open means no authentication, Alone means a custom
-	// handler or a stream, and Unhurried means that the call may take as long as its caller allows.
+	// c comes from the method's options in its .proto file. Open means no authentication, Unbatched means a custom
+	// handler or a stream, and NoAttemptTimeout means that the call may take as long as its caller allows.
 	fullName := "/" + service + "/" + m.Name
 	c, inAPI := api.Find(fullName)
 	isHealth := service == grpc_health_v1.Health_ServiceDesc.ServiceName
@@ -96,12 +96,12 @@ func describeMethod(service string, m grpc.MethodInfo, authenticateHealth bool, 
 	info.builtin = !inAPI && !info.peerOnly
 	info.isHealthWatch = isHealth && m.IsServerStream
 	info.anonymous = info.anonymous || info.isHealthWatch // see authenticateWatch
-	info.longRunning = c.Unhurried
-	info.allowsReadOnly = info.builtin || (c.Read && !c.Alone) || slices.Contains(readOnlyTokenCalls, c.Name)
-	if c.Alone {
+	info.longRunning = c.NoAttemptTimeout
+	info.allowsReadOnly = info.builtin || (c.Read && !c.Unbatched) || slices.Contains(readOnlyTokenCalls, c.Name)
+	if c.Unbatched {
 		info.handlerName = c.Command
 	}
-	info.hasExternalEffects = c.Alone && !slices.Contains(insideCalls, c.Name)
+	info.hasExternalEffects = c.Unbatched && !slices.Contains(insideCalls, c.Name)
 	info.servedWhenSuperseded = c.Read && !info.hasExternalEffects
 	info.neededForRebuild = slices.Contains(rebuildCalls, c.Name)
 	info.isDoctor = c.Name == pb.Cluster_Doctor_FullMethodName
@@ -112,6 +112,6 @@ func describeMethod(service string, m grpc.MethodInfo, authenticateHealth bool, 
 	info.servedInOutage = info.isRead && (info.inClusterService || slices.Contains(publicKeyReads, c.Name))
 	isDialCheck := c.Name == pb.Identity_Inspect_FullMethodName // the Go client calls it to connect
 	info.servedAtAnyFormat = info.inClusterService || info.peerOnly || info.builtin || isDialCheck
-	info.readsBeforeWriting = info.needsLeader && c.Alone && !info.inClusterService && service != pb.Batch_ServiceDesc.ServiceName
+	info.readsBeforeWriting = info.needsLeader && c.Unbatched && !info.inClusterService && service != pb.Batch_ServiceDesc.ServiceName
 	return info
 }

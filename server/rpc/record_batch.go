@@ -62,7 +62,7 @@ func (s *batchStream) SendMsg(message any) error {
 func (s *Server) batchedMethods() map[string]string {
 	methods := make(map[string]string)
 	for method := range s.methods {
-		if c, ok := api.Find(method); ok && !c.Alone {
+		if c, ok := api.Find(method); ok && !c.Unbatched {
 			methods[c.Command] = method
 		}
 	}

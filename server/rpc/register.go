@@ -83,16 +83,16 @@ func (r registrar) genericHandler(service string, m grpc.MethodDesc) grpc.Method
 	switch {
 	case !inAPI:
 		return m
-	case c.Alone && m.Handler != nil:
+	case c.Unbatched && m.Handler != nil:
 		r.server.unbatchable[c.Command] = true
 		return m
-	case c.Alone || d == nil:
+	case c.Unbatched || d == nil:
 		panic(fmt.Sprintf("nothing answers %s: define %s, or mark the call in the .proto as one that goes alone and write its method", c.Name, c.Command))
 	}
 	if d.Ask == nil {
 		r.server.commands[info.FullMethod] = d
 	}
-	if c.Brief {
+	if c.Batchable {
 		r.server.batchQueries[c.Command] = batchQuery{d, accessReads[c.Name]}
 	}
 	empty, err := d.Decode(nil)

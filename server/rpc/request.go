@@ -108,7 +108,7 @@ func (s *Server) prepareCommand(ctx context.Context, d *command.Definition, requ
 }
 
 // checkValid refuses a request that is invalid in any state.
-func (s *Server) checkValid(view *command.Reading, d *command.Definition, req proto.Message) error {
+func (s *Server) checkValid(view *command.ReadView, d *command.Definition, req proto.Message) error {
 	if _, err := d.Needs(view, req); errors.Is(err, fault.Invalid) {
 		return err
 	}
@@ -148,7 +148,7 @@ func (s *Server) QueryLocal(ctx context.Context, d *command.Definition, req prot
 
 // queryRecorded is QueryLocal without the guard. The watcher, unless it is nil, records what the query reads.
 func (s *Server) queryRecorded(ctx context.Context, d *command.Definition, req proto.Message, watcher *kv.Watcher) (res proto.Message, index uint64, err error) {
-	err = s.authn.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
+	err = s.authn.CheckWithRetry(ctx, func(v *command.ReadView) (newer bool, err error) {
 		if watcher != nil {
 			watcher.Record(v.View)
 		}
@@ -178,7 +178,7 @@ func isAbandoned(ctx context.Context) bool {
 // runQuery calls fsm.Ask, and turns a panic into an error. A query changes nothing, so the node can
 // carry on. Otherwise a client that retried a query for an unreadable record would crash every node in
 // turn. Detecting corruption is left to the store's scrub.
-func runQuery(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
+func runQuery(v *command.ReadView, d *command.Definition, req proto.Message) (res proto.Message, err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			err = fmt.Errorf("answer %s at index %d: %v\n%s", d.Name, v.Index, reason, debug.Stack())

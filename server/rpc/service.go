@@ -17,9 +17,9 @@ import (
 // Backend is a service's interface to the replicated state. *store.Store implements it.
 type Backend interface {
 	// View returns the state of this node. Close it after use.
-	View(command.Caller) *command.Reading
+	View(command.Caller) *command.ReadView
 	// LatestView returns a state that has every acknowledged write. Close it after use.
-	LatestView(context.Context, command.Caller) (*command.Reading, error)
+	LatestView(context.Context, command.Caller) (*command.ReadView, error)
 	// WaitFresh waits until the state is as fresh as the call in the context requires.
 	WaitFresh(context.Context) error
 	// PinState runs a long read, whose context is cancelled when a snapshot must replace the state.

@@ -30,11 +30,11 @@ func (s *Server) Subscribe() *Subscription {
 // Close ends the subscription.
 func (s *Subscription) Close() { s.watcher.Close() }
 
-// IncludeAccessChanges also wakes the subscriber whenever command.Reading.AccessChanged advances.
+// IncludeAccessChanges also wakes the subscriber whenever command.ReadView.AccessChanged advances.
 func (s *Subscription) IncludeAccessChanges() { s.watcher.Listen() }
 
 // Read calls read with the node's state, and subscribes to what it reads instead of the previous reads.
-func (s *Subscription) Read(read func(*command.Reading)) {
+func (s *Subscription) Read(read func(*command.ReadView)) {
 	v := s.server.View(command.Caller{})
 	defer v.Close()
 	s.watcher.Record(v.View)

@@ -120,7 +120,7 @@ func formatFault(name string, format uint32, needsOperator bool) error {
 }
 
 // CheckCommandFormat refuses a command, with its decoded request, that is newer than the format of the view.
-func (s *Store) CheckCommandFormat(view *command.Reading, c *statev1.Command, req proto.Message) error {
+func (s *Store) CheckCommandFormat(view *command.ReadView, c *statev1.Command, req proto.Message) error {
 	if format := system.CurrentFormat(view); format < system.Format {
 		if name := newerPart(format, c.Name, c, req); name != "" {
 			return s.refuseOnLeader(name, format)

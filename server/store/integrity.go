@@ -208,7 +208,7 @@ const recordBytes = 256
 
 // verifyIndexes compares all indexes with the records, because the state hash does not cover indexes. A damaged
 // index is dangerous: if the stored response to a request cannot be found, a retry runs the command twice.
-func verifyIndexes(view *command.Reading, proceed func(bytes int) error) (err error) {
+func verifyIndexes(view *command.ReadView, proceed func(bytes int) error) (err error) {
 	defer func() {
 		if reason := recover(); reason != nil { // a record that the state hash does not cover cannot be read
 			err = fmt.Errorf("%w: %v", errIndexes, reason)

@@ -211,7 +211,7 @@ type dueCache struct {
 	ok    bool
 }
 
-func (c *dueCache) nextDue(view *command.Reading) (at int64, ok bool) {
+func (c *dueCache) nextDue(view *command.ReadView) (at int64, ok bool) {
 	if c.index != view.Index {
 		c.index = view.Index
 		c.at, c.ok = fsm.Due(view)

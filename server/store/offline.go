@@ -193,7 +193,7 @@ func (s offlineState) close() error {
 }
 
 // verifyState runs the same integrity checks as the background scrub, without throttling.
-func verifyState(ctx context.Context, state *engine.Pebble, view *command.Reading) error {
+func verifyState(ctx context.Context, state *engine.Pebble, view *command.ReadView) error {
 	if err := state.Verify(ctx, 0); err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func (s *Store) setLagHeader(ctx context.Context) {
 
 // LatestView returns a view that includes every acknowledged write, whatever read level the call asked
 // for. Use it where stale permissions are unsafe, as when issuing a credential. Close it after use.
-func (s *Store) LatestView(ctx context.Context, caller command.Caller) (*command.Reading, error) {
+func (s *Store) LatestView(ctx context.Context, caller command.Caller) (*command.ReadView, error) {
 	if err := s.waitForConsistency(ctx, &call.Info{Consistency: call.ReadLatest}); err != nil {
 		return nil, err
 	}
@@ -161,7 +161,7 @@ func (s *Store) WaitFresh(ctx context.Context) error {
 }
 
 // View returns an immutable view of this node's state for the given caller. Close it after use.
-func (s *Store) View(caller command.Caller) *command.Reading { return s.machine.View(caller) }
+func (s *Store) View(caller command.Caller) *command.ReadView { return s.machine.View(caller) }
 
 // Watchers returns the registry of queries that wait for this node's state to change.
 func (s *Store) Watchers() *kv.Watchers { return s.machine.Watchers() }

@@ -94,8 +94,8 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 	call, _ := api.Find(v.Method)
 	request := filled.ProtoReflect()
 	response := api.MessageType(v.method().Output()).New()
-	writes := !call.Read && !call.Unhurried
-	requestID := RequestFlag{Alone: call.Alone}
+	writes := !call.Read && !call.NoAttemptTimeout
+	requestID := RequestFlag{Alone: call.Unbatched}
 	var list ListFlags
 	v.checkSentences(request, response)
 	cmd := v.Fill(request, func(cmd *cobra.Command) error {

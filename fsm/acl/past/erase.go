@@ -12,7 +12,7 @@ import (
 )
 
 // This file erases a person from reported names: the logins and paths by which providers, such as Slurm, identify
-// users in usage records. A name can change hands, and package tenure records who held it in each period. Born is a
+// users in usage records. A name can change hands, and package tenure records who held it in each period. NodeID is a
 // principal's unique id, and 0 means nobody.
 
 // MayName reports whether a reported name is one that a person has had.
@@ -30,9 +30,9 @@ func Pseudonym(r kv.Reader, p *personal.Person, name string, at int64) string {
 	period := tenure.At(r, name, at)
 	isTaken := period.IsPresent() && period.Since != 0 && !tenure.IsVacant(r, name)
 	switch holder := Holder(r, name, at); {
-	case holder.Born == p.ID:
+	case holder.NodeID == p.ID:
 		return aliasOf(p, name)
-	case holder.Born == 0 && !isTaken && wasReportedAs(r, p, name):
+	case holder.NodeID == 0 && !isTaken && wasReportedAs(r, p, name):
 		return personal.Erased
 	}
 	return ""
@@ -76,7 +76,7 @@ func EraseNames(tx *command.Tx, p *personal.Person) {
 		names = append(names, string(at))
 	}
 	for _, name := range names {
-		isHeld := PresentHolder(tx, name).Born != 0
+		isHeld := PresentHolder(tx, name).NodeID != 0
 		tenure.Erase(tx, name, isHeld, func(at int64) string { return Pseudonym(tx, p, name, at) })
 	}
 }

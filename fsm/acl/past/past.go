@@ -13,14 +13,14 @@ import (
 	"acquired/fsm/tree/tenure"
 )
 
-// A tree.Ref identifies a person by a path and by Born, a unique id that survives renames. A tenure is a recorded
+// A tree.Ref identifies a person by a path and by NodeID, a unique id that survives renames. A tenure is a recorded
 // period in which one person held a path or login. The acl.Names arguments redact the paths that the reader may not
 // View.
 
-// Show returns a person's present path, or the last path followed by " (removed)". A reference without a Born, such
+// Show returns a person's present path, or the last path followed by " (removed)". A reference without a NodeID, such
 // as that of an operator who has no node, is shown unchanged, unless a user could be mistaken for the operator.
 func Show(r kv.Reader, names *acl.Names, person tree.Ref) string {
-	if person.Born == 0 {
+	if person.NodeID == 0 {
 		return showWithoutID(r, names, person.Path)
 	}
 	if n := Find(r, person); n != nil {
@@ -51,10 +51,10 @@ func showWithoutID(r kv.Reader, names *acl.Names, p path.Path) string {
 // Find returns the person's node, or nil. Unlike tree.Ref.Find, it also works if the stored path comes from a
 // rename that a restore has undone.
 func Find(r kv.Reader, person tree.Ref) *tree.Node {
-	if n := person.Find(r); n != nil || person.Born == 0 {
+	if n := person.Find(r); n != nil || person.NodeID == 0 {
 		return n
 	}
-	for period := range tenure.OfHolder(r, person.Born) {
+	for period := range tenure.OfHolder(r, person.NodeID) {
 		if n := period.Holder.Find(r); n != nil {
 			return n
 		}
@@ -91,7 +91,7 @@ func Author(r kv.Reader, names *acl.Names, person tree.Ref) string {
 
 // AuthorAt is like Author, for a path that was stored without an id at the log time nanos. If no node has the path
 // today, the path is shown as it was stored.
-func AuthorAt(v *command.Reading, names *acl.Names, p path.Path, nanos int64) string {
+func AuthorAt(v *command.ReadView, names *acl.Names, p path.Path, nanos int64) string {
 	if p == "" || tree.Find(v, p) == nil {
 		return names.Of(p)
 	}
@@ -99,21 +99,21 @@ func AuthorAt(v *command.Reading, names *acl.Names, p path.Path, nanos int64) st
 }
 
 func unlessTaken(r kv.Reader, names *acl.Names, person tree.Ref) string {
-	if person.Born != 0 && tree.Find(r, person.Path) == nil {
+	if person.NodeID != 0 && tree.Find(r, person.Path) == nil {
 		return names.Of(person.Path)
 	}
 	return Show(r, names, person)
 }
 
 // At returns who had a path at a log time. Before the history of permissions starts, that is its oldest known holder.
-func At(v *command.Reading, p path.Path, nanos int64) tree.Ref {
+func At(v *command.ReadView, p path.Path, nanos int64) tree.Ref {
 	if !identity.IsPrincipalPath(p) {
 		return tree.Ref{Path: p}
 	}
 	period := tenure.At(v, string(p), nanos)
 	switch {
 	case period.Since == 0: // the path may have changed hands before tenures were recorded
-		if person := inHistory(v, p, kv.EndOf(nanos-1)); person.Born != 0 && !predates(period.Holder, person) {
+		if person := inHistory(v, p, kv.EndOf(nanos-1)); person.NodeID != 0 && !predates(period.Holder, person) {
 			return person
 		}
 		if period.IsPresent() {
@@ -122,14 +122,14 @@ func At(v *command.Reading, p path.Path, nanos int64) tree.Ref {
 	case period.IsPresent():
 		return tree.RefTo(v, p)
 	}
-	return tree.Ref{Path: p, Born: period.Holder.Born}
+	return tree.Ref{Path: p, NodeID: period.Holder.NodeID}
 }
 
 // predates reports whether the first recorded holder of a path is older than the holder that the history shows. If
 // so, the history does not reach back far enough. Ids grow over time.
-func predates(first, other tree.Ref) bool { return first.Born != 0 && first.Born < other.Born }
+func predates(first, other tree.Ref) bool { return first.NodeID != 0 && first.NodeID < other.NodeID }
 
-func inHistory(v *command.Reading, p path.Path, m kv.Moment) tree.Ref {
+func inHistory(v *command.ReadView, p path.Path, m kv.Moment) tree.Ref {
 	return tree.RefTo(v.Past(m, m).At(m), p)
 }
 

@@ -19,7 +19,7 @@ type Reported struct {
 	Name string
 	// At is a time in the period for which the name was reported.
 	At int64
-	// Person is the principal that the name meant. Its id (Born) is 0 if that principal is unknown.
+	// Person is the principal that the name meant. Its id (NodeID) is 0 if that principal is unknown.
 	Person tree.Ref
 	// WasAnother is set if the person is unknown, but is known not to be the name's holder in that period.
 	WasAnother bool
@@ -40,7 +40,7 @@ func (n Reported) Now(r kv.Reader, names *acl.Names) string {
 	switch {
 	case today != nil && leadsTo(r, n.Name, today), today == nil && !n.wasTaken(r):
 		return ""
-	case n.Person.Born == 0 || !names.Known(n.Person.Current(r)):
+	case n.Person.NodeID == 0 || !names.Known(n.Person.Current(r)):
 		return AsReported(names.In(n.Name))
 	}
 	return Show(r, names, n.Person)
@@ -65,10 +65,10 @@ func (n Reported) Show(r kv.Reader, names *acl.Names) string {
 
 // wasTaken reports whether somebody has got the name since it was reported.
 func (n Reported) wasTaken(r kv.Reader) bool {
-	isHeld := PresentHolder(r, n.Name).Born != 0
+	isHeld := PresentHolder(r, n.Name).NodeID != 0
 	period := tenure.At(r, n.Name, n.At)
 	if period.IsPresent() {
-		return isHeld && (n.WasAnother || n.Person.Born != 0)
+		return isHeld && (n.WasAnother || n.Person.NodeID != 0)
 	}
 	return isHeld || !tenure.IsVacant(r, n.Name) || period.Until != tenure.Present(r, n.Name).Since
 }
@@ -77,12 +77,12 @@ func (n Reported) wasTaken(r kv.Reader) bool {
 // Unix name is still misleading if another user has it as a path in a directory where the person is or was: for
 // example, if /user/lee has the Unix name "ada" and /user/ada exists.
 func leadsTo(r kv.Reader, name string, person *tree.Node) bool {
-	if PresentHolder(r, name).Born != person.Born {
+	if PresentHolder(r, name).NodeID != person.NodeID {
 		return false
 	}
 	if tenure.IsPath(name) || strings.EqualFold(name, person.Path.Base()) {
 		return true
 	}
-	paths := tree.Ref{Path: person.Path, Born: person.Born}.Paths(r)
+	paths := tree.Ref{Path: person.Path, NodeID: person.NodeID}.Paths(r)
 	return !slices.ContainsFunc(paths, func(p path.Path) bool { return tree.Find(r, p.Parent()+"/"+path.Path(name)) != nil })
 }

@@ -281,7 +281,7 @@ func TestPrepaidTermIsDeletedWithTheRecordsOfItsMonth(t *testing.T) {
 	wantRows := func(want int) {
 		t.Helper()
 		got := 0
-		c.View(func(v *command.Reading) {
+		c.View(func(v *command.ReadView) {
 			for key := range v.Dump() {
 				if strings.HasPrefix(string(key), "usage/prepaid_term\x00") {
 					got++

@@ -101,7 +101,7 @@ func TestArchivedProjectFinishesAndPaysForItsWork(t *testing.T) {
 	fsmtest.Must(c.Operator, job.Submit, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec, spec}})
 	take := &pb.TakeJobsRequest{Worker: c.workerNumber, Free: &pb.JobSize{CoreThousandths: 1000}, Max: 1}
 	taken := proto.CloneOf(fsmtest.Must(c.worker, job.Take, take))
-	c.View(func(v *command.Reading) { job.Fill(v, taken) })
+	c.View(func(v *command.ReadView) { job.Fill(v, taken) })
 	run := taken.Jobs[0]
 
 	c.setArchived(lab, true)
@@ -209,7 +209,7 @@ func TestReminderWaitsWhileArchived(t *testing.T) {
 // stateWithoutLogs returns all stored records, except the audit log, the log position and the stored answers.
 func (c *course) stateWithoutLogs() map[string]string {
 	state := make(map[string]string)
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		for key, value := range v.Dump() {
 			table, _, _ := strings.Cut(string(key), "\x00")
 			if !strings.Contains(table, "audit") && !strings.HasPrefix(table, "machine/") {

@@ -168,7 +168,7 @@ func (c *centre) openAccounts() {
 	}
 	for _, a := range openingAccounts {
 		fsmtest.Must(c.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: accountPath(a.name), Asset: a.asset})
-		c.View(func(v *command.Reading) {
+		c.View(func(v *command.ReadView) {
 			id, _, _, _ := ledger.AccountAt(v, path.Path(accountPath(a.name)))
 			c.accountIDs = append(c.accountIDs, id)
 		})
@@ -238,7 +238,7 @@ func (c *centre) goTo(when hours) {
 }
 
 func (c *centre) hasWorkDue() (has bool) {
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		due, ok := billing.Due(v, v.Time)
 		has = ok && due <= v.Time+1
 	})

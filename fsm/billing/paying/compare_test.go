@@ -117,13 +117,13 @@ func (c *centre) compareBudgets(m *model) {
 			all = append(all, budgetKey{p, month, "EUR"}, budgetKey{p, month, "USD"})
 		}
 	}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		var accounts []project.Paying
 		for _, id := range c.accountIDs {
 			accounts = append(accounts, project.Paying{ID: id})
 		}
 		for _, budget := range all {
-			probe := &project.Payer{Asset: budget.asset, Most: money.Amount{Lo: uint64(unlimited)}, Accounts: accounts}
+			probe := &project.Payer{Asset: budget.asset, MonthlyBudget: money.Amount{Lo: uint64(unlimited)}, Accounts: accounts}
 			got := unlimited - cents(billing.Left(v, path.Path(budget.project.path), probe, budget.month.nanos()).Lo)
 			if want := m.spent(budget, m.accounts); got != want {
 				c.t.Fatalf("the budget of %s for %s counts %s %s, want its payments and holds, %s", budget.project.path, budget.month, got, budget.asset, want)
@@ -156,7 +156,7 @@ type figures struct{ Opening, Charges, Corrections, WrittenOff, Payments, Closin
 func (m *model) statement(project string, month hours) map[string]figures {
 	all, top := make(map[string]figures), m.project(project)
 	for key, amount := range m.entries {
-		if key.month > month || top != nil && (!isWithin(key.project.path, project) || key.project.born < top.born) {
+		if key.month > month || top != nil && (!isWithin(key.project.path, project) || key.project.nodeID < top.nodeID) {
 			continue
 		}
 		f, owed := all[key.asset], amount

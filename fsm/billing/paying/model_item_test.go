@@ -139,7 +139,7 @@ func (m *model) openBill(of subject) *bill {
 	b := &bill{subject: of, released: make(map[*account]cents), undone: make(map[creditInAsset]cents)}
 	m.bills = sorted(append(m.bills, b), func(a, b *bill) int {
 		byResource := cmp.Compare(slices.Index(resources, a.resource), slices.Index(resources, b.resource))
-		return cmp.Or(cmp.Compare(a.project.born, b.project.born), cmp.Compare(a.month, b.month), byResource)
+		return cmp.Or(cmp.Compare(a.project.nodeID, b.project.nodeID), cmp.Compare(a.month, b.month), byResource)
 	})
 	return b
 }

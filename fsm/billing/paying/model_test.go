@@ -73,7 +73,7 @@ func (a *account) send(to *account, amount cents) cents {
 type group struct {
 	path    string
 	parent  *group
-	born    int
+	nodeID  int
 	since   hours
 	removed bool
 	payers  []*payer
@@ -146,7 +146,7 @@ func (m *model) project(path string) *group {
 
 func (m *model) createProject(path string, since hours) {
 	parent := m.project(path[:strings.LastIndex(path, "/")])
-	m.projects = append(m.projects, &group{path: path, born: len(m.projects), since: since, parent: parent})
+	m.projects = append(m.projects, &group{path: path, nodeID: len(m.projects), since: since, parent: parent})
 }
 
 func isWithin(path, top string) bool {

@@ -60,7 +60,7 @@ func TestRequestedAllocationPaysDebtsOnlyWhenApproved(t *testing.T) {
 
 // measureListWork checks that the caller has one request to decide, and returns the list's units of work.
 func (c *centre) measureListWork(caller command.Caller) (work int64) {
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		v.Caller = caller
 		v.View = v.CountingWork()
 		answer, err := request.Requests.Ask(v, &pb.RequestsRequest{})

@@ -137,12 +137,12 @@ func (e *estate) refused(err error, kind fault.Kind, details ...string) {
 
 // counted gives what is counted of a resource in a project, for everybody or a principal.
 func (e *estate) counted(p, of, principal string) (n uint64) {
-	e.View(func(v *command.Reading) {
+	e.View(func(v *command.ReadView) {
 		wanted := []byte("claim/used\x00")
 		for _, name := range []string{p, of, principal} {
 			var id uint64 // 0 is everybody
 			if name != "" {
-				id = tree.Find(v, path.Path(name)).Born
+				id = tree.Find(v, path.Path(name)).NodeID
 			}
 			wanted = kv.AppendUint64Key(wanted, id)
 		}

@@ -44,7 +44,7 @@ func (e *estate) putSizePlan(resource string, digits uint32, metrics ...*pb.Usag
 }
 
 func (e *estate) logTime() (now int64) {
-	e.View(func(v *command.Reading) { now = v.Time / second * second })
+	e.View(func(v *command.ReadView) { now = v.Time / second * second })
 	return now
 }
 

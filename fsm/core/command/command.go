@@ -102,7 +102,7 @@ type Definition struct {
 	// refuses all. It is checked before a command enters the log, so it can change between releases.
 	Essential func(req proto.Message) bool
 	// Ask is the body of a query; nil for a command.
-	Ask func(v *Reading, req proto.Message) (proto.Message, error)
+	Ask func(v *ReadView, req proto.Message) (proto.Message, error)
 }
 
 // Command is the definition of a command, with its request and response types.
@@ -191,9 +191,9 @@ func WhenRefused[Req, Res proto.Message](c Command[Req, Res], refused func(*Tx, 
 }
 
 // DefineQuery declares a query.
-func DefineQuery[Req, Res proto.Message](set *Set, name string, rule Rule[Req], body func(*Reading, Req) (Res, error)) Query[Req, Res] {
+func DefineQuery[Req, Res proto.Message](set *Set, name string, rule Rule[Req], body func(*ReadView, Req) (Res, error)) Query[Req, Res] {
 	definition := define[Req, Res](name, rule)
-	definition.Ask = func(v *Reading, req proto.Message) (proto.Message, error) { return body(v, req.(Req)) }
+	definition.Ask = func(v *ReadView, req proto.Message) (proto.Message, error) { return body(v, req.(Req)) }
 	set.Queries = append(set.Queries, definition)
 	return Query[Req, Res]{definition}
 }

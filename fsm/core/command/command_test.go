@@ -16,7 +16,7 @@ import (
 	"acquired/proto/fault"
 )
 
-func lookup(*command.Reading, *pb.LookupRequest) (*pb.LookupResponse, error) { return nil, nil }
+func lookup(*command.ReadView, *pb.LookupRequest) (*pb.LookupResponse, error) { return nil, nil }
 
 func define() *command.Definition {
 	var set command.Set

@@ -17,7 +17,7 @@ import (
 const System path.Path = "/system"
 
 // Caller is the sender of a command or query, as authenticated by the node that received the call. The
-// credential may have been revoked since, so the machine checks it again with identity.Standing.
+// credential may have been revoked since, so the machine checks it again with identity.CheckCredential.
 type Caller struct {
 	Principal path.Path
 	// Operator is set for an operator, who passes all permission checks.
@@ -27,11 +27,11 @@ type Caller struct {
 	// Issued and Expires bound the credential's lifetime, in nanoseconds since 1970. Issued is zero if
 	// unknown, and Expires is zero if the credential never expires.
 	Issued, Expires int64
-	// These fields describe a credential that the cluster issued. Born is the principal's unique id.
+	// These fields describe a credential that the cluster issued. NodeID is the principal's unique id.
 	// Epoch changes when all of the principal's credentials are revoked. Session identifies the
 	// credential, and Key the key that signed it.
-	Born, Epoch  uint64
-	Session, Key string
+	NodeID, Epoch uint64
+	Session, Key  string
 	// Origin names the password or key that a credential derives from: see identity.Origin.
 	Origin string
 	// ReadOnly is set for an access token or access key that may only read. It need not be in the log: the node
@@ -86,8 +86,8 @@ const (
 // Actor is a principal that vouched for a caller, with the credential that it used.
 type Actor struct {
 	Principal path.Path
-	// Born is 0 for an operator, who need not be in the tree.
-	Born, Epoch uint64
+	// NodeID is 0 for an operator, who need not be in the tree.
+	NodeID, Epoch uint64
 	// Session is empty if the actor used a certificate. Key is the key that signed the session's
 	// credential.
 	Session, Key string
@@ -343,8 +343,8 @@ func (tx *Tx) NewID() ID {
 	return ID{Index: tx.Index, Counter: tx.Entry.idsIssued}
 }
 
-// Reading is the input of a query: a read-only snapshot of the state, and the caller.
-type Reading struct {
+// ReadView is the input of a query: a read-only snapshot of the state, and the caller.
+type ReadView struct {
 	*kv.View
 	// Index is the last log entry that the view includes.
 	Index uint64

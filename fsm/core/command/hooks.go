@@ -27,12 +27,12 @@ type Hooks struct {
 	Rename func(tx *Tx, from, to path.Path) error
 	// AfterAccessLoss describes, for the preview of a change, what depends on the access to p that somebody would
 	// lose. after is the state with the change. The returned sentences must be safe to show to the caller of v.
-	AfterAccessLoss func(v *Reading, after kv.Reader, p path.Path) []string
+	AfterAccessLoss func(v *ReadView, after kv.Reader, p path.Path) []string
 	// TierInUse reports whether the domain has anything in a storage tier.
 	TierInUse func(r kv.Reader, tier string) bool
-	// PlanInUse reports whether the domain has records that rely on the prices of a plan. born is the unique id of
+	// PlanInUse reports whether the domain has records that rely on the prices of a plan. nodeID is the unique id of
 	// the resource's node.
-	PlanInUse func(r kv.Reader, resource path.Path, born uint64, plan string) bool
+	PlanInUse func(r kv.Reader, resource path.Path, nodeID uint64, plan string) bool
 	// RunShare and CheckFileUse implement the functions FindRunShare and CheckFileUse. Only one domain sets each.
 	RunShare     func(r kv.Reader, caller *Caller, now int64, id ID) (RunShare, bool)
 	CheckFileUse func(r kv.Reader, caller *Caller, now int64, use FileUse) (path.Path, error)
@@ -49,18 +49,18 @@ type Hooks struct {
 	// project, or "".
 	MappedBy func(r kv.Reader, principal, target path.Path) string
 	// ExportLink returns the parts of a principal that identity sources manage, or nil if it has no source.
-	ExportLink func(v *Reading, principal path.Path) *pb.ExportedLink
+	ExportLink func(v *ReadView, principal path.Path) *pb.ExportedLink
 	// MembershipEnds lists the projects in which a principal's membership has an end date. One domain has it.
 	MembershipEnds func(r kv.Reader, principal path.Path, add func(project path.Path, end int64))
 	// EndMembership is called from format 6, after a principal has left a project or stopped leading it. It ends the
 	// principal's pending work, and adds that to effects. lost reports whether a project or subproject is affected.
 	EndMembership func(tx *Tx, principal, project path.Path, lost func(project path.Path) bool, effects *pb.MembershipEffects)
 	// ProjectOfAllocation returns the project of the allocation with an id, or zero values. One domain has it.
-	ProjectOfAllocation func(r kv.Reader, id string) (project path.Path, born uint64)
+	ProjectOfAllocation func(r kv.Reader, id string) (project path.Path, nodeID uint64)
 	// LoginPolicy returns what identity sources require of a principal. One domain has it.
 	LoginPolicy func(r kv.Reader, principal path.Path) LoginPolicy
 	// SeesRequest reports whether the caller may see the request for approval with an id. One domain has it.
-	SeesRequest func(v *Reading, id string) bool
+	SeesRequest func(v *ReadView, id string) bool
 	// Holds lists the money that the domain's records say is reserved in the ledger, for verification.
 	Holds func(r kv.Reader, add func(Hold))
 	// SetDefaults stores the settings in which a new cluster differs from an upgraded one. It is called
@@ -83,7 +83,7 @@ type Hooks struct {
 type ClaimPayment struct {
 	Step                       string
 	Project, Resource, Account path.Path
-	ProjectBorn                uint64
+	ProjectNodeID              uint64
 	AccountID                  ID
 	Asset                      string
 	// Amount is in minor units. It is negative for a refund, whose PaidAt is the time of the payment.
@@ -112,7 +112,7 @@ func (tx *Tx) GrantedBy(principal, target path.Path) string {
 }
 
 // ExportLink calls the hook of that name.
-func (v *Reading) ExportLink(principal path.Path) *pb.ExportedLink {
+func (v *ReadView) ExportLink(principal path.Path) *pb.ExportedLink {
 	for _, h := range v.Hooks {
 		if h.ExportLink != nil {
 			return h.ExportLink(v, principal)
@@ -122,7 +122,7 @@ func (v *Reading) ExportLink(principal path.Path) *pb.ExportedLink {
 }
 
 // Trial returns a transaction for trying commands on the view. It is never committed.
-func (v *Reading) Trial(format uint32) *Tx {
+func (v *ReadView) Trial(format uint32) *Tx {
 	return &Tx{
 		Tx: v.Overlay(), Index: v.Index + 1, Time: v.Time, Caller: v.Caller, Format: format,
 		Entry: new(Entry), Commands: v.Commands, Hooks: v.Hooks,

@@ -13,12 +13,12 @@ func LoggedCaller(c *statev1.Caller) Caller {
 	caller := Caller{
 		Principal: path.Path(c.GetPrincipal()), Operator: c.GetOperator(), Method: c.GetMethod(),
 		Issued: c.GetIssuedUnixNanos(), Expires: c.GetExpiresUnixNanos(),
-		Born: c.GetBorn(), Epoch: c.GetEpoch(), Session: c.GetSession(), Key: c.GetKey(), Origin: c.GetOrigin(),
+		NodeID: c.GetBorn(), Epoch: c.GetEpoch(), Session: c.GetSession(), Key: c.GetKey(), Origin: c.GetOrigin(),
 		Issuer: c.GetIssuer(), IssuerIndex: c.GetIssuerIndex(), Scopes: c.GetScopes(),
 	}
 	for _, a := range c.GetActors() {
 		caller.Actors = append(caller.Actors, Actor{
-			Principal: path.Path(a.Principal), Born: a.Born, Epoch: a.Epoch, Session: a.Session, Key: a.Key,
+			Principal: path.Path(a.Principal), NodeID: a.Born, Epoch: a.Epoch, Session: a.Session, Key: a.Key,
 		})
 	}
 	return caller

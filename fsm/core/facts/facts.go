@@ -16,12 +16,12 @@ import (
 	"acquired/fsm/core/path"
 )
 
-// Node refers to a node of the tree by its path and its unique id (Born), like tree.Ref. A record may know only one
+// Node refers to a node of the tree by its path and its unique id (NodeID), like tree.Ref. A record may know only one
 // of the two, and the other is then looked up. A missing Path is looked up among the nodes that the command named
 // or changed.
 type Node struct {
-	Path path.Path
-	Born uint64
+	Path   path.Path
+	NodeID uint64
 }
 
 // Cluster is the node of settings that apply to the whole cluster.
@@ -30,8 +30,8 @@ var Cluster = Node{Path: path.Root}
 // At returns the node at a path.
 func At(p path.Path) Node { return Node{Path: p} }
 
-// WithID returns the node whose Born is id.
-func WithID(id uint64) Node { return Node{Born: id} }
+// WithID returns the node whose NodeID is id.
+func WithID(id uint64) Node { return Node{NodeID: id} }
 
 // Audience says who may see the changes of an object, apart from auditors. The numbers are stored.
 type Audience uint8

@@ -25,7 +25,7 @@ const (
 
 // Person is the user who is exported or erased.
 type Person struct {
-	// ID is the unique id of the user's node (tree.Node.Born).
+	// ID is the unique id of the user's node (tree.Node.NodeID).
 	ID uint64
 	// Alias replaces the person's names, as in "person-4711".
 	Alias string

@@ -241,7 +241,7 @@ func TestScanOfUnreadableJobsIsPaged(t *testing.T) {
 }
 
 // selectAs runs a kind's query for ada, and returns the number of results and the counted work.
-func (k kind) selectAs(t testing.TB, v *command.Reading, text string) (results int, work int64) {
+func (k kind) selectAs(t testing.TB, v *command.ReadView, text string) (results int, work int64) {
 	counted := *v
 	counted.View = v.CountingWork()
 	counted.Caller = command.Caller{Principal: "/user/ada", Method: command.ByCertificate, Issued: v.Time}
@@ -262,7 +262,7 @@ func TestWorkDoesNotGrowWithTheNumberOfThings(t *testing.T) {
 			k.fill(w, 0, 10, "ocean", false)
 			measure := func() (works []int64) {
 				for _, text := range []string{"team=ocean", "team!=ice,team in (ocean,land)", "team in (ice,ocean),team=ocean"} {
-					w.View(func(v *command.Reading) {
+					w.View(func(v *command.ReadView) {
 						k.selectAs(t, v, text) // fills the caches of permissions
 						results, work := k.selectAs(t, v, text)
 						if results != 10 {
@@ -295,7 +295,7 @@ func BenchmarkSelectTen(b *testing.B) {
 						k.fill(w, filled, min(filled+1000, size), fmt.Sprint("team", filled), k.name == "queue-jobs")
 					}
 					query, req := k.query("team=ocean")
-					w.View(func(v *command.Reading) {
+					w.View(func(v *command.ReadView) {
 						v.Caller = command.Caller{Principal: "/user/ada", Method: command.ByCertificate, Issued: v.Time}
 						runtime.GC()
 						for b.Loop() {

@@ -208,7 +208,7 @@ func addNotification(s *site, user path.Path) error {
 	_, err := s.ask(user)
 	return s.onUndo(err, func() {
 		var req statev1.RecordDeliveriesRequest
-		s.View(func(v *command.Reading) {
+		s.View(func(v *command.ReadView) {
 			d := notify.AllDestinations(v)[0]
 			req.Destination, req.Version = d.Name, d.Version
 			for _, m := range d.Due(v, v.Time, 1) {
@@ -253,7 +253,7 @@ func addNode(s *site, user path.Path) error {
 
 func addPermission(s *site, user path.Path) error {
 	var format uint32
-	s.View(func(v *command.Reading) { format = system.CurrentFormat(v) })
+	s.View(func(v *command.ReadView) { format = system.CurrentFormat(v) })
 	if format < permission.Format { // there are none to count from before the upgrade
 		return nil
 	}

@@ -30,17 +30,17 @@ var Schema kv.Schema
 // A User is a tree.Ref to a principal. One that is not in the tree has only a path. The zero value
 // is nobody, for whom nothing is counted or refused.
 type User struct {
-	Path path.Path
-	Born uint64
+	Path   path.Path
+	NodeID uint64
 }
 
 // Fields is its [kv.Layout].
-func (u *User) Fields(f kv.Fields) kv.Fields { return f.Path(&u.Path).Uint(&u.Born) }
+func (u *User) Fields(f kv.Fields) kv.Fields { return f.Path(&u.Path).Uint(&u.NodeID) }
 
 // AppendKey implements kv.Key. The key does not change when the principal is renamed.
 func (u User) AppendKey(b []byte) []byte {
-	b = kv.AppendUint64Key(b, u.Born)
-	if u.Born == 0 {
+	b = kv.AppendUint64Key(b, u.NodeID)
+	if u.NodeID == 0 {
 		return u.Path.AppendKey(b)
 	}
 	return b

@@ -26,7 +26,7 @@ import (
 )
 
 func (s *site) used(name string, user path.Path) (used uint64) {
-	s.View(func(v *command.Reading) { used = userlimit.Find(name).Used(v, userlimit.User(tree.RefTo(v, user))) })
+	s.View(func(v *command.ReadView) { used = userlimit.Find(name).Used(v, userlimit.User(tree.RefTo(v, user))) })
 	return used
 }
 
@@ -171,7 +171,7 @@ func TestBackfillWhileJobsChange(t *testing.T) {
 		for _, id := range chosen {
 			ended[id] = !wantEnded
 		}
-		s.View(func(v *command.Reading) {
+		s.View(func(v *command.ReadView) {
 			if err := userlimit.Verify(v); err != nil {
 				t.Fatalf("step %d: %v", steps, err)
 			}
@@ -214,7 +214,7 @@ func TestRestore(t *testing.T) {
 		saved.Close()
 		s.Upgrade()
 		submitMany(s, ada, 4)
-		s.View(func(v *command.Reading) { fsm.Inherit(backup, v, true, identity.Secrets{}) })
+		s.View(func(v *command.ReadView) { fsm.Inherit(backup, v, true, identity.Secrets{}) })
 
 		restored := fsm.New(backup)
 		tick, err := fsm.EncodeEntry(&statev1.Entry{Commands: []*statev1.Command{fsmtest.Command(s.Cluster, system.Tick, &statev1.TickRequest{})}})
@@ -277,7 +277,7 @@ func TestLimitsDoNotFailRunningJobs(t *testing.T) {
 		}
 	}
 	fsmtest.Must(s.Operator, job.Complete, &pb.CompleteJobRequest{Id: run.Id, Token: run.Token})
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		if d := notify.AllDestinations(v)[0]; d.Pending != 0 || d.Failed != 1 {
 			t.Errorf("%d notifications are pending and %d failed, want 0 and 1", d.Pending, d.Failed)
 		}

@@ -102,7 +102,7 @@ func checkTablesAreDeclared(t *testing.T) {
 }
 
 // lastChanges returns the changes in the audit lines of the last log entry.
-func lastChanges(v *command.Reading) (all []audit.Change) {
+func lastChanges(v *command.ReadView) (all []audit.Change) {
 	for l := range audit.Lines.From(v, command.ID{Index: v.Index}) {
 		all = append(all, l.Changes...)
 	}

@@ -229,7 +229,7 @@ func TestAQueryOverBudgetIsRefused(t *testing.T) {
 	roles := w.createAll("/role/r", tree.MaxSetRoles)
 	w.change(clause("/data", "Read", slices.Repeat([][]string{roles}, tree.MaxSets)...))
 	define := func() command.Query[*pb.CheckRequest, *pb.CheckResponse] {
-		return command.DefineQuery(new(command.Set), "test.read", command.Public, func(v *command.Reading, _ *pb.CheckRequest) (*pb.CheckResponse, error) {
+		return command.DefineQuery(new(command.Set), "test.read", command.Public, func(v *command.ReadView, _ *pb.CheckRequest) (*pb.CheckResponse, error) {
 			for range worklimit.Query / 1000 { // each is about 2000 units
 				tree.Clauses(v, "/data")
 			}
@@ -251,7 +251,7 @@ func TestWhoseExhaustiveQueriesHaveNoLimit(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, kv.NewMemory())
 	endless := command.Exhaustive(command.DefineQuery(new(command.Set), "test.verify", command.Public,
-		func(v *command.Reading, _ *pb.CheckRequest) (*pb.CheckResponse, error) {
+		func(v *command.ReadView, _ *pb.CheckRequest) (*pb.CheckResponse, error) {
 			kv.MeterOf(v).Charge(worklimit.Verification + 1)
 			return &pb.CheckResponse{}, nil
 		}))

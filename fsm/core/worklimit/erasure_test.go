@@ -29,7 +29,7 @@ func TestErasureAfterEveryCommand(t *testing.T) {
 			for _, p := range mustAsk(w, project.Projects, &pb.ProjectsRequest{Member: mia, Limit: 1000}).Projects {
 				prepare(w, operator, project.Change, &pb.ChangeProjectRequest{Path: p.Path, Manager: administrator.Principal})
 			}
-			prepare(w, operator, erasure.Erase, &pb.ErasePersonRequest{Id: w.born(mia)})
+			prepare(w, operator, erasure.Erase, &pb.ErasePersonRequest{Id: w.nodeID(mia)})
 			w.wait("the member is erased", 0)
 
 			v := w.machine.View(command.Caller{})

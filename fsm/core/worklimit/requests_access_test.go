@@ -196,10 +196,10 @@ func identityRequests(w *world) {
 	simple(w, operator, ledger.RotateDocumentKey, &pb.RotateDocumentKeyRequest{})
 }
 
-func (w *world) born(p path.Path) uint64 {
+func (w *world) nodeID(p path.Path) uint64 {
 	v := w.machine.View(command.Caller{})
 	defer v.Close()
-	return tree.Find(v, p).Born
+	return tree.Find(v, p).NodeID
 }
 
 func oauthRequests(w *world) {
@@ -211,7 +211,7 @@ func oauthRequests(w *world) {
 	v.Close()
 	grant := func(id string) *statev1.StartGrantRequest {
 		return &statev1.StartGrantRequest{
-			Id: id, Principal: mia, Born: w.born(mia), ClientBorn: w.born(wiki), ClientGeneration: client.Generation,
+			Id: id, Principal: mia, Born: w.nodeID(mia), ClientBorn: w.nodeID(wiki), ClientGeneration: client.Generation,
 			Scopes: []string{"openid"}, ExpiresUnixNanos: w.now + calendar.Day,
 		}
 	}

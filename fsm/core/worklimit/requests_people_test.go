@@ -42,6 +42,6 @@ func peopleRequests(w *world) {
 	simple(w, member, people.AcceptTerms, &pb.AcceptTermsRequest{Version: terms.GetVersion()})
 
 	fits(w, "one of a class", administrator, erasure.RecordExport, &pb.ExportPersonRequest{User: "/user/class/s0"})
-	fits(w, "one of a class", administrator, erasure.Erase, &pb.ErasePersonRequest{Id: w.born("/user/class/s0")})
+	fits(w, "one of a class", administrator, erasure.Erase, &pb.ErasePersonRequest{Id: w.nodeID("/user/class/s0")})
 	w.wait("a user is erased", 0)
 }

@@ -16,7 +16,7 @@ import (
 
 // IDOf returns the id of the user at a path.
 func IDOf(m *fsmtest.Machine, p path.Path) (id uint64) {
-	m.View(func(v *command.Reading) { id = tree.RefTo(v, p).Born })
+	m.View(func(v *command.ReadView) { id = tree.RefTo(v, p).NodeID })
 	return id
 }
 
@@ -49,7 +49,7 @@ func Start(m *fsmtest.Machine, id uint64) {
 func Finish(m *fsmtest.Machine) (steps int) {
 	for running := true; running; steps++ {
 		m.Apply()
-		m.View(func(v *command.Reading) { _, running = erasure.Due(v, v.Time) })
+		m.View(func(v *command.ReadView) { _, running = erasure.Due(v, v.Time) })
 	}
 	return steps
 }
@@ -58,7 +58,7 @@ func Finish(m *fsmtest.Machine) (steps int) {
 func WantGone(t fsmtest.T, m *fsmtest.Machine, prefix, word string) {
 	t.Helper()
 	rows := 0
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		for key, value := range v.Dump() {
 			if !bytes.HasPrefix(key, []byte(prefix)) {
 				continue

@@ -43,7 +43,7 @@ func wantAccessKeys(t *testing.T, m *fsmtest.Machine, principal string, want ...
 	if !slices.Equal(got, want) {
 		t.Errorf("%s has the access keys %q, want %q", principal, got, want)
 	}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		for _, id := range got {
 			if k, ok := identity.AccessKeyNamed(v, id); !ok || string(k.Principal) != principal {
 				t.Errorf("key %s proves %+v, %t, want %s", id, k, ok, principal)
@@ -112,7 +112,7 @@ func TestAccessKeysEnd(t *testing.T) {
 	m := newKeys(t)
 	const alice, bob = "/user/team/alice", "/user/team/bob"
 	var until int64
-	m.View(func(v *command.Reading) { until = v.Time + int64(time.Hour) })
+	m.View(func(v *command.ReadView) { until = v.Time + int64(time.Hour) })
 	for range identity.MaxAccessKeys {
 		fsmtest.Must(m.Operator, identity.CreateAccessKey, &pb.CreateAccessKeyRequest{Principal: alice, ExpiresUnixNanos: until})
 	}
@@ -153,7 +153,7 @@ func TestAccessKeysNeedTheSeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantAccessKeys(t, m, alice, id)
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if s, ok := identity.CurrentSeed(v); !ok || string(s.Sealed) != "anew" || s.RootKey != "next" || s.ID != 7 {
 			t.Errorf("the seed is %+v, want it sealed anew", s)
 		}

@@ -17,7 +17,7 @@ func TestDisableSuspendsEveryCredential(t *testing.T) {
 	t.Parallel()
 	m := newAdmin(t)
 	alice, vouched := login(m, command.BySSH, 0), credential(m, bobUser)
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		vouched.Method, vouched.Actors = command.ByVouching, identity.ActorsOf(v, &alice)
 	})
 	callers := map[string]command.Caller{

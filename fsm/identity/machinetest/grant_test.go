@@ -30,20 +30,20 @@ func (s grantSite) put(newSecret bool) {
 }
 
 func (s grantSite) client() (c identity.Client) {
-	s.View(func(v *command.Reading) { c, _ = identity.RegisteredClient(v, "/workload/wiki") })
+	s.View(func(v *command.ReadView) { c, _ = identity.RegisteredClient(v, "/workload/wiki") })
 	return c
 }
 
 func (s grantSite) start(number int, lifetime int64) {
 	c := s.client()
 	fsmtest.Must(s.Cluster, identity.StartGrant, &statev1.StartGrantRequest{
-		Id: fmt.Sprint(number), ClientBorn: c.Workload.Born, ClientGeneration: c.Generation, Principal: "/workload/wiki", Born: c.Workload.Born,
+		Id: fmt.Sprint(number), ClientBorn: c.Workload.NodeID, ClientGeneration: c.Generation, Principal: "/workload/wiki", Born: c.Workload.NodeID,
 		ExpiresUnixNanos: s.Position().Time + lifetime,
 	})
 }
 
 func (s grantSite) stores(number int) (ok bool) {
-	s.View(func(v *command.Reading) { ok = identity.IsGrant(v, fmt.Sprint(number)) })
+	s.View(func(v *command.ReadView) { ok = identity.IsGrant(v, fmt.Sprint(number)) })
 	return ok
 }
 
@@ -72,8 +72,8 @@ func TestARestoreRevivesNoClientSecretOrGrant(t *testing.T) {
 	backup, cluster := newGrantSite(t), newGrantSite(t)
 	backup.start(1, calendar.Day)
 	cluster.put(true)
-	backup.View(func(old *command.Reading) {
-		cluster.View(func(current *command.Reading) {
+	backup.View(func(old *command.ReadView) {
+		cluster.View(func(current *command.ReadView) {
 			tx := old.Trial(3)
 			identity.Inherit(tx, current, true, identity.Secrets{})
 			if c, _ := identity.RegisteredClient(tx, "/workload/wiki"); c.Generation != cluster.client().Generation || identity.IsGrant(tx, "1") {
@@ -86,11 +86,11 @@ func TestARestoreRevivesNoClientSecretOrGrant(t *testing.T) {
 // authorize returns the grant that a code of ada for the wiki would start.
 func (s grantSite) authorize(id string) (g *statev1.StartGrantRequest) {
 	c := s.client()
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		ada, _ := identity.SubjectOf(v, "/user/ada")
 		g = &statev1.StartGrantRequest{
-			Id: id, ClientBorn: c.Workload.Born, ClientGeneration: c.Generation, Principal: "/user/ada", Born: ada.Born,
-			Scopes: []string{"openid"}, ExpiresUnixNanos: v.Time + calendar.Day, Revocations: c.Revocations(v, ada.Born),
+			Id: id, ClientBorn: c.Workload.NodeID, ClientGeneration: c.Generation, Principal: "/user/ada", Born: ada.NodeID,
+			Scopes: []string{"openid"}, ExpiresUnixNanos: v.Time + calendar.Day, Revocations: c.Revocations(v, ada.NodeID),
 		}
 	})
 	return g
@@ -118,7 +118,7 @@ func TestRevokingEndsGrantsCodesAndConsentWhileLogTimeStandsStill(t *testing.T) 
 			pending := s.authorize("pending")
 
 			revoke(s)
-			s.View(func(v *command.Reading) {
+			s.View(func(v *command.ReadView) {
 				if _, _, err := identity.ActiveGrant(v, "started", v.Time); err == nil {
 					t.Error("the grant is still active")
 				}

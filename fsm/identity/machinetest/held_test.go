@@ -39,7 +39,7 @@ func capabilities(t *testing.T, m *fsmtest.Machine, caller command.Caller, p pat
 // wantHeld compares the roles that a path holds, in the order of the way down.
 func wantHeld(t *testing.T, m *fsmtest.Machine, p path.Path, want ...path.Path) {
 	t.Helper()
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if got := identity.HeldRoles(v, p, v.Time); !slices.Equal(got, want) {
 			t.Errorf("%s holds %q, want %q", p, got, want)
 		}
@@ -69,7 +69,7 @@ func TestRolesAreInherited(t *testing.T) {
 	wantHeld(t, m, "/user", "/role/user")
 	wantHeld(t, m, "/workload/x")
 	wantHeld(t, m, "/")
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		nobody := certificate(m, "/user/team/carol")
 		if got := identity.ClosureOf(v, &nobody, v.Time); got != policy.NewClosure(nil) {
 			t.Error("who is not there holds something")
@@ -158,7 +158,7 @@ func TestARoleIsOnANodeOnce(t *testing.T) {
 	wantKind(t, "the number of a role that has ended", apply(alice, "/role/b", 1, 0, 0)(), "")
 	wantHeld(t, m, bob, "/role/a")
 	wantHeld(t, m, alice, "/role/b")
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		for role, want := range map[path.Path]string{"/role/a": "[/user/team/bob]", "/role/b": "[/user/team/alice]", "/role/c": "[]"} {
 			if got := fmt.Sprint(slices.Collect(identity.AppliedTo(v, role))); got != want {
 				t.Errorf("%s is applied to %s, want %s", role, got, want)
@@ -210,7 +210,7 @@ func TestHeldIsWhatIsThere(t *testing.T) {
 				change = &pb.Change{Change: &pb.Change_Unannotate{Unannotate: &pb.Unannotate{Path: string(p), Tag: a.Tag, Unique: 1}}}
 			}
 			fsmtest.Do(m.Operator, acl.Change, &pb.ChangeRequest{Changes: []*pb.Change{change}}) // some are refused
-			m.View(func(v *command.Reading) {
+			m.View(func(v *command.ReadView) {
 				for _, p := range places {
 					for _, at := range []int64{v.Time, v.Time + 1_000_000, v.Time - 1_000_000, v.Time} {
 						if got := identity.Held(v, tree.Find(v, p), at); got != policy.NewClosure(naive(v, p, at)) {
@@ -224,7 +224,7 @@ func TestHeldIsWhatIsThere(t *testing.T) {
 }
 
 // naive gives the roles in force on the path and above it.
-func naive(v *command.Reading, p path.Path, now int64) (held []string) {
+func naive(v *command.ReadView, p path.Path, now int64) (held []string) {
 	for ; p != path.Root; p = p.Parent() {
 		for _, role := range identity.Applied(v, p) {
 			if role.Start <= now && (role.End == 0 || now < role.End) {

@@ -135,7 +135,7 @@ func TestWhoMayCreateCredentials(t *testing.T) {
 		}, "other-ssh approve"},
 		{"a device login that an expiring key approved", func(m *fsmtest.Machine) command.Caller {
 			key, device := byKey(m, &pb.CreateAccessKeyRequest{ExpiresUnixNanos: m.Position().Time + hour}), login(m, command.ByApproval, 0)
-			m.View(func(v *command.Reading) { device.Origin = identity.Origin(v, &key) })
+			m.View(func(v *command.ReadView) { device.Origin = identity.Origin(v, &key) })
 			return device
 		}, "other-ssh approve"},
 	} {
@@ -166,7 +166,7 @@ func TestCredentialsOfFormat2(t *testing.T) {
 		t.Errorf("after the upgrade an expiring key creates a permanent one: %v", err)
 	}
 	device := login(m, command.ByApproval, 0)
-	m.View(func(v *command.Reading) { device.Origin = identity.Origin(v, &session) })
+	m.View(func(v *command.ReadView) { device.Origin = identity.Origin(v, &session) })
 	wantStanding(t, m, "a session from before the upgrade", session, true)
 	wantStanding(t, m, "a device login that it approved", device, true)
 	fsmtest.Must(m.Operator, identity.RemovePassword, &pb.RemovePasswordRequest{Principal: aliceUser})

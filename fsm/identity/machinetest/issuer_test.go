@@ -32,7 +32,7 @@ func putIssuer(m *fsmtest.Machine) { fsmtest.Must(m.Operator, identity.RecordIss
 // tokenOf gives a caller that shows a token of the issuer, made now.
 func tokenOf(m *fsmtest.Machine, p path.Path, scopes ...string) command.Caller {
 	caller := command.Caller{Principal: p, Method: command.ByIssuer, Issued: m.Position().Time, Issuer: "https://ci", Scopes: scopes}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		i, _ := identity.IssuerNamed(v, caller.Issuer)
 		caller.IssuerIndex = i.Index
 	})
@@ -47,7 +47,7 @@ func TestIssuers(t *testing.T) {
 	other := issuerOfTests()
 	other.Issuer.Issuer, other.Issuer.Algorithm, other.RootKey, other.Issuer.Scopes = "a secret", "HS256", "root", nil
 	fsmtest.Must(m.Operator, identity.RecordIssuer, other)
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		i, ok := identity.IssuerNamed(v, "https://ci")
 		if !ok || i.Index != res.Index || string(i.Keys) != `{"keys":[]}` || i.RootKey != "" || i.Algorithm != "EdDSA" {
 			t.Errorf("the issuer is %+v, %v; want it as it was put at %d", i, ok, res.Index)
@@ -160,7 +160,7 @@ func TestTemplatesOfSubjects(t *testing.T) {
 		req := issuerOfTests()
 		req.Issuer.Subject = test.template
 		fsmtest.Must(m.Operator, identity.RecordIssuer, req)
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			i, _ := identity.IssuerNamed(v, req.Issuer.Issuer)
 			got, err := i.Bearer().Principal(map[string]string{"sub": test.subject})
 			if test.want == "" && fault.KindOf(err) != fault.Invalid || test.want != "" && (err != nil || got != test.want) {
@@ -324,7 +324,7 @@ func TestScopesGiveRoles(t *testing.T) {
 		{[]string{"deploy", "read"}, []string{"/role/a", "/role/deployer", "/role/reader"}},
 	} {
 		caller := tokenOf(m, "/user/team/alice", test.scopes...)
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if got := identity.ClosureOf(v, &caller, v.Time); got != policy.NewClosure(test.want) {
 				t.Errorf("with the scopes %q alice holds something else than %q", test.scopes, test.want)
 			}

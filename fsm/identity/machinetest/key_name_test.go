@@ -34,7 +34,7 @@ func TestKeysKeepTheirNamesAndLimits(t *testing.T) {
 			if got.Name != want.Name || got.ReadOnly != want.ReadOnly || got.Resource != want.Resource || len(got.Under) != len(want.Under) {
 				t.Errorf("%s: got %v, want %v", when, got, want)
 			}
-			m.View(func(v *command.Reading) {
+			m.View(func(v *command.ReadView) {
 				key, _ := identity.FindAccessKey(v, got.Id)
 				if isLimited := want.ReadOnly || len(want.Under) > 0; (key.Limits() != nil) != isLimited {
 					t.Errorf("%s: got the limits %v, want those of %v", when, key.Limits(), want)

@@ -17,7 +17,7 @@ func TestTheRootKeyIsPutOnce(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
 	m.Upgrade()
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if k, ok := identity.CurrentRootKey(v); ok {
 			t.Errorf("a new cluster has root key %+v", k)
 		}
@@ -29,7 +29,7 @@ func TestTheRootKeyIsPutOnce(t *testing.T) {
 			return err
 		})
 	}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		k, ok := identity.CurrentRootKey(v)
 		if got := fmt.Sprint(k, ok); got != "{b kek [1 0]} true" {
 			t.Errorf("the root key is %s", got)
@@ -68,7 +68,7 @@ func keyTimes(m *fsmtest.Machine, id string, active, expires int64) error {
 // wantSigner wants the key to sign that is named; "" is none.
 func wantSigner(t *testing.T, m *fsmtest.Machine, what string, now int64, want string) {
 	t.Helper()
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if k, ok := identity.Signer(v, now); k.ID != want || ok != (want != "") {
 			t.Errorf("%s the signer is %q, %v; want %q", what, k.ID, ok, want)
 		}
@@ -93,7 +93,7 @@ func TestTheNewestActiveKeySigns(t *testing.T) {
 	}
 	fsmtest.Must(m.Operator, identity.RevokeSigningKey, &pb.RevokeSigningKeyRequest{Id: "c-last"})
 	wantSigner(t, m, "with the newest revoked,", now+20, "a-then")
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		for id, want := range map[string]bool{"a-then": true, "b-first": true, "c-last": false, "other": false, "": false} {
 			if k, ok := identity.Key(v, id); ok != want || ok && string(k.Public) != id {
 				t.Errorf("Key(%q) gives %+v, %v; want %v", id, k, ok, want)
@@ -159,7 +159,7 @@ func TestSigningKeysAreBounded(t *testing.T) {
 	wantRefused(t, m, "one too many just before half of them are over", fault.Exhausted, "64", func() error { return keyTimes(m, "new", 0, 1000) })
 	m.Wait(1)
 	wantKind(t, "a key in the place of those that are over", keyTimes(m, "new", 0, 1000), "")
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if _, ok := identity.Key(v, "key-0"); ok {
 			t.Error("a key that is over is kept although one was added")
 		}

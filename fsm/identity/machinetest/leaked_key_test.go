@@ -23,7 +23,7 @@ func TestAccessKeyCreatesNoKeyForItsPrincipal(t *testing.T) {
 	device, asBob := login(m, command.ByApproval, 0), credential(m, bobUser)
 	m.Clause("/", command.View)
 	m.Annotate(bobUser, fsmtest.AppliedRole("/role/a"))
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		device.Origin = identity.Origin(v, &key)
 		asBob.Method, asBob.Origin, asBob.Actors = command.ByVouching, device.Origin, identity.ActorsOf(v, &key)
 	})
@@ -70,7 +70,7 @@ func addSSHKey(m *fsmtest.Machine, line string) (unique uint64) {
 
 func loginWithSSHKey(m *fsmtest.Machine, line string, expires int64) command.Caller {
 	session := login(m, command.BySSH, 0)
-	m.View(func(v *command.Reading) { session.Origin = identity.SSHLoginOrigin(v, line, expires) })
+	m.View(func(v *command.ReadView) { session.Origin = identity.SSHLoginOrigin(v, line, expires) })
 	return session
 }
 
@@ -82,7 +82,7 @@ func TestRemovingAnSSHKeyEndsOnlyItsLogins(t *testing.T) {
 	addSSHKey(m, otherLine)
 	stolen, other := loginWithSSHKey(m, sshLine, 0), loginWithSSHKey(m, otherLine, 0)
 	device, asBob := login(m, command.ByApproval, 0), credential(m, bobUser)
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		device.Origin = identity.Origin(v, &stolen)
 		asBob.Method, asBob.Origin, asBob.Actors = command.ByVouching, device.Origin, identity.ActorsOf(v, &stolen)
 	})

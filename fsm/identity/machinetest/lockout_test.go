@@ -20,7 +20,7 @@ func failLogin(m *fsmtest.Machine, p string) {
 }
 
 func lockout(m *fsmtest.Machine, p path.Path, remembered bool) (failed uint32, seconds int64) {
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		var until int64
 		failed, until = identity.Lockout(v, p, remembered)
 		seconds = max(0, until-v.Time) / 1e9

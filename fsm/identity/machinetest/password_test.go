@@ -110,7 +110,7 @@ func TestPasswordGoesWithItsPrincipal(t *testing.T) {
 	hashed(t, m)
 	has := func(principal string, want bool) {
 		t.Helper()
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if _, ok := identity.PasswordOf(v, path.Path("/user/team/"+principal)); ok != want {
 				t.Errorf("%s has a password: %t, want %t", principal, ok, want)
 			}

@@ -16,7 +16,7 @@ import (
 
 func wantKeyScope(t *testing.T, m *fsmtest.Machine, when string, holder command.Caller, accepted bool, under ...string) {
 	t.Helper()
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		key, _ := identity.FindAccessKey(v, holder.Key)
 		if got := key.Limits().Paths(v); !slices.Equal(got, under) {
 			t.Errorf("%s: got a key under %q, want %q", when, got, under)

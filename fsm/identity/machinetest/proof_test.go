@@ -82,7 +82,7 @@ func TestANameAloneTellsNothing(t *testing.T) {
 	m := newPrincipals(t)
 	said := func(p path.Path) (err error) {
 		caller := named(p)
-		m.View(func(v *command.Reading) { err = identity.Standing(v, &caller, v.Time) })
+		m.View(func(v *command.ReadView) { err = identity.CheckCredential(v, &caller, v.Time) })
 		return err
 	}
 	before := said("/user/team/alice")
@@ -130,7 +130,7 @@ func TestSSHKeys(t *testing.T) {
 	m.Annotate("/user/team", sshKey("of the directory"))
 	m.Annotate("/data/x", sshKey("of data"))
 	for at, want := range map[int64][]string{now + 9: {"always", "until"}, now + 10: {"always", "later"}} {
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if got := identity.SSHKeys(v, "/user/team/alice", at); !slices.Equal(got, want) {
 				t.Errorf("%d ns on the keys of alice are %q, want %q", at-now, got, want)
 			}

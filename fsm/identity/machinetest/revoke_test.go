@@ -109,7 +109,7 @@ func TestRevokeAnswersWithItsIndex(t *testing.T) {
 			t.Errorf("the answer names index %d, want %d", res.Index, want)
 		}
 	}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if s, ok := identity.SubjectOf(v, "/user/team/alice"); !ok || s.Epoch != 1 {
 			t.Errorf("the subject is %+v, %v; want epoch 1", s, ok)
 		}

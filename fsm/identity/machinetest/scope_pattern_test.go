@@ -55,7 +55,7 @@ func TestScopesWithAStar(t *testing.T) {
 		{scope, []path.Path{"/role/a"}}, // as it is written
 	} {
 		caller := tokenOf(m, "/user/team/bob", test.scope)
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if got := identity.CallerRoles(v, &caller, v.Time); !slices.Equal(got, test.want) {
 				t.Errorf("the scope %s gives %v, want %v", test.scope, got, test.want)
 			}

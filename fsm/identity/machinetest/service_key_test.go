@@ -35,9 +35,9 @@ func TestServiceKeyNeverWidens(t *testing.T) {
 	holder := command.Caller{Principal: aliceUser, Method: command.ByAccessKey, Key: id}
 	wantOnly := func(when string, want path.Path) {
 		t.Helper()
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			for _, resource := range []path.Path{llm, "/resource/other", "/resource"} {
-				err := identity.StandingFor(v, &holder, tree.Find(v, resource), v.Time)
+				err := identity.CheckCredentialFor(v, &holder, tree.Find(v, resource), v.Time)
 				if (err == nil) != (resource == want) {
 					t.Errorf("%s, for %s: got %v, want the key to work only for %q", when, resource, err, want)
 				}

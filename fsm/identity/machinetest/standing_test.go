@@ -60,9 +60,9 @@ func certificate(m *fsmtest.Machine, p path.Path) command.Caller {
 // the key "key".
 func credential(m *fsmtest.Machine, p path.Path) command.Caller {
 	caller := command.Caller{Principal: p, Method: command.BySSH, Issued: m.Position().Time, Session: sessionA, Key: "key"}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		subject, _ := identity.SubjectOf(v, p)
-		caller.Born, caller.Epoch = subject.Born, identity.CredentialEpoch(v, p, subject.Born)
+		caller.NodeID, caller.Epoch = subject.NodeID, identity.CredentialEpoch(v, p, subject.NodeID)
 	})
 	return caller
 }
@@ -82,7 +82,7 @@ func with(caller command.Caller, change func(*command.Caller)) command.Caller {
 func wantStanding(t *testing.T, m *fsmtest.Machine, what string, caller command.Caller, want bool) {
 	t.Helper()
 	var err error
-	m.View(func(v *command.Reading) { err = identity.Standing(v, &caller, v.Time) })
+	m.View(func(v *command.ReadView) { err = identity.CheckCredential(v, &caller, v.Time) })
 	if (err == nil) != want || err != nil && fault.KindOf(err) != fault.Unauthenticated {
 		t.Errorf("%s: %v, want it to stand: %v", what, err, want)
 	}
@@ -182,17 +182,17 @@ func TestCredentials(t *testing.T) {
 			"of no key":              func(c *command.Caller) { c.Key = "" },
 			"of an unknown key":      func(c *command.Caller) { c.Key = "other" },
 			"of a revoked key":       func(c *command.Caller) { c.Key = "revoked" },
-			"of one born later":      func(c *command.Caller) { c.Born++ },
-			"of one born before":     func(c *command.Caller) { c.Born-- },
-			"of nobody born":         func(c *command.Caller) { c.Born = 0 },
+			"of one born later":      func(c *command.Caller) { c.NodeID++ },
+			"of one born before":     func(c *command.Caller) { c.NodeID-- },
+			"of nobody born":         func(c *command.Caller) { c.NodeID = 0 },
 			"of no session":          func(c *command.Caller) { c.Session = "" },
-			"of neither":             func(c *command.Caller) { c.Born, c.Session = 0, "" },
+			"of neither":             func(c *command.Caller) { c.NodeID, c.Session = 0, "" },
 			"of a later epoch":       func(c *command.Caller) { c.Epoch++ },
 			"of another principal":   func(c *command.Caller) { c.Principal = "/user/team/bob" },
 			"of a directory":         func(c *command.Caller) { c.Principal = "/user/team" },
 			"of nobody":              func(c *command.Caller) { c.Principal = "/user/team/carol" },
 			"of nobody, an operator": func(c *command.Caller) { c.Operator, c.Principal = true, "/user/team/carol" },
-			"of an operator unborn":  func(c *command.Caller) { c.Operator, c.Born, c.Session = true, 0, "" },
+			"of an operator unborn":  func(c *command.Caller) { c.Operator, c.NodeID, c.Session = true, 0, "" },
 		} {
 			wantStanding(t, m, method+": a credential "+name, with(good, change), false)
 		}
@@ -206,11 +206,11 @@ func TestADirectoryIsNoPrincipal(t *testing.T) {
 	m := newPrincipals(t)
 	putKey(m, "key")
 	caller := credential(m, "/user/team/alice")
-	m.View(func(v *command.Reading) {
-		caller.Principal, caller.Born = "/user/team", tree.Find(v, "/user/team").Born
+	m.View(func(v *command.ReadView) {
+		caller.Principal, caller.NodeID = "/user/team", tree.Find(v, "/user/team").NodeID
 	})
 	wantStanding(t, m, "a credential of a directory", caller, false)
-	actor := command.Actor{Principal: caller.Principal, Born: caller.Born, Session: sessionA}
+	actor := command.Actor{Principal: caller.Principal, NodeID: caller.NodeID, Session: sessionA}
 	vouched := with(credential(m, "/user/team/alice"), func(c *command.Caller) { c.Actors = []command.Actor{actor} })
 	wantStanding(t, m, "one that a directory vouched for", vouched, false)
 }
@@ -294,7 +294,7 @@ func TestOneMadeAgainIsAnother(t *testing.T) {
 	wantStanding(t, m, "an old credential of who was made again", old, false)
 	wantStanding(t, m, "a new one", credential(m, "/workload/x"), true)
 	vouched := with(credential(m, "/user/team/alice"), func(c *command.Caller) {
-		c.Actors = []command.Actor{{Principal: old.Principal, Born: old.Born, Session: old.Session}}
+		c.Actors = []command.Actor{{Principal: old.Principal, NodeID: old.NodeID, Session: old.Session}}
 	})
 	wantStanding(t, m, "one that the old one vouched for", vouched, false)
 }
@@ -305,7 +305,7 @@ func TestWhoVouchedIsCheckedToo(t *testing.T) {
 	putKey(m, "key")
 	actor := func(p path.Path, session string) command.Actor {
 		c := credential(m, p)
-		return command.Actor{Principal: p, Born: c.Born, Epoch: c.Epoch, Session: session}
+		return command.Actor{Principal: p, NodeID: c.NodeID, Epoch: c.Epoch, Session: session}
 	}
 	bob, x := actor("/user/team/bob", sessionB), actor("/workload/x", "") // who showed a certificate
 	operator := command.Actor{Principal: "/user/operator"}
@@ -328,13 +328,13 @@ func TestWhoVouchedIsCheckedToo(t *testing.T) {
 		{"an operator", []command.Actor{operator}, true},
 		{"as many as may", []command.Actor{bob, x, operator, bob}, true},
 		{"one too many", []command.Actor{bob, x, operator, bob, x}, false},
-		{"one born later", []command.Actor{changed(bob, func(a *command.Actor) { a.Born++ })}, false},
+		{"one born later", []command.Actor{changed(bob, func(a *command.Actor) { a.NodeID++ })}, false},
 		{"one of another epoch", []command.Actor{changed(x, func(a *command.Actor) { a.Epoch++ })}, false},
 		{"one of a key that is not there", []command.Actor{changed(bob, func(a *command.Actor) { a.Key = "gone" })}, false},
 		{"an operator of another epoch", []command.Actor{changed(operator, func(a *command.Actor) { a.Epoch++ })}, false},
 		{"one of a session and not born", []command.Actor{changed(operator, func(a *command.Actor) { a.Session = sessionB })}, false},
 		{"one who is not there", []command.Actor{changed(bob, func(a *command.Actor) { a.Principal = "/user/team/carol" })}, false},
-		{"one who is not there, the last", []command.Actor{bob, x, changed(x, func(a *command.Actor) { a.Born-- })}, false},
+		{"one who is not there, the last", []command.Actor{bob, x, changed(x, func(a *command.Actor) { a.NodeID-- })}, false},
 	} {
 		wantStanding(t, m, "vouched for by "+test.name, by(test.actors...), test.want)
 	}
@@ -360,10 +360,10 @@ func TestWhoVouchesBecomesAnActor(t *testing.T) {
 	revoke(m, "/user/team/bob", "")
 	bob := credential(m, "/user/team/bob")
 	bob.Actors = []command.Actor{{Principal: "/user/operator"}}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		actors := identity.ActorsOf(v, &bob)
 		want := fmt.Sprint([]command.Actor{
-			{Principal: "/user/team/bob", Born: bob.Born, Epoch: 1, Session: sessionA, Key: "key"}, {Principal: "/user/operator"},
+			{Principal: "/user/team/bob", NodeID: bob.NodeID, Epoch: 1, Session: sessionA, Key: "key"}, {Principal: "/user/operator"},
 		})
 		if got := fmt.Sprint(actors); got != want {
 			t.Errorf("the actors are %s, want %s", got, want)
@@ -383,7 +383,7 @@ func TestRenamingBackRevivesNoCredential(t *testing.T) {
 	const alice = "/user/team/alice"
 	old := credential(m, alice)
 	subject := func() (s identity.Subject) {
-		m.View(func(v *command.Reading) { s, _ = identity.SubjectOf(v, alice) })
+		m.View(func(v *command.ReadView) { s, _ = identity.SubjectOf(v, alice) })
 		return s
 	}
 	before := subject()

@@ -19,9 +19,9 @@ func TestCertificateDoesNotPassToANewcomer(t *testing.T) {
 	}
 	wantValid := func(what string, issued int64, want bool) {
 		t.Helper()
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			caller := command.Caller{Principal: "/user/js", Method: command.ByCertificate, Issued: issued - 60*calendar.Second}
-			if err := identity.Standing(v, &caller, v.Time); (err == nil) != want {
+			if err := identity.CheckCredential(v, &caller, v.Time); (err == nil) != want {
 				t.Errorf("%s: got %v, want valid: %t", what, err, want)
 			}
 		})

@@ -34,7 +34,7 @@ func wantTwoFactorRoles(t *testing.T, m *fsmtest.Machine, when string, want ...s
 func passwordSessions(m *fsmtest.Machine, p path.Path) (alone, withCode command.Caller) {
 	alone = with(credential(m, p), func(c *command.Caller) { c.Method = command.ByPassword })
 	withCode = alone
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		record, _ := identity.PasswordOf(v, p)
 		alone.Origin, withCode.Origin = record.Origin(), record.OriginWithCode()
 	})
@@ -113,11 +113,11 @@ func TestTwoFactorRoleRefusesOpenIDGrantsOfAPasswordAlone(t *testing.T) {
 	alone, withCode := passwordSessions(s.Machine, "/user/ada")
 	for id, login := range map[string]command.Caller{"alone": alone, "with a code": withCode} {
 		grant := s.authorize(id)
-		s.View(func(v *command.Reading) { grant.Origin = identity.Origin(v, &login) })
+		s.View(func(v *command.ReadView) { grant.Origin = identity.Origin(v, &login) })
 		fsmtest.Must(s.Cluster, identity.StartGrant, grant)
 	}
 	wantOutcome(t, "turning it on", requireTwoFactor(s.Operator, "/role/a", false), nil)
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		for id, want := range map[string]error{"alone": fault.Unauthenticated, "with a code": nil} {
 			_, _, err := identity.ActiveGrant(v, id, v.Time)
 			wantOutcome(t, id, err, want)

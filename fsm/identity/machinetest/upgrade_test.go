@@ -53,7 +53,7 @@ func TestARepeatedUpgradeChangesNothing(t *testing.T) {
 
 	upgradeAs(m, "/user/operator")
 	wantStanding(t, m, "the operator who upgraded first", upgrader, true)
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if identity.Backs(v, tree.RefTo(v, alice), 0) {
 			t.Error("the second upgrade undid a revocation")
 		}
@@ -67,7 +67,7 @@ func TestRevocationAfterTheUpgradeEndsWhatHasNoDate(t *testing.T) {
 	wantBacks := func(since int64, want bool) {
 		t.Helper()
 		var got bool
-		m.View(func(v *command.Reading) { got = identity.Backs(v, tree.RefTo(v, alice), since) })
+		m.View(func(v *command.ReadView) { got = identity.Backs(v, tree.RefTo(v, alice), since) })
 		if got != want {
 			t.Errorf("got %t, want %t", got, want)
 		}

@@ -67,19 +67,19 @@ func TestSubjectsOfCredentials(t *testing.T) {
 	t.Parallel()
 	m := newPrincipals(t)
 	for _, p := range []path.Path{"/user/team", "/user", "/user/team/carol", "/data/x", "/"} {
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if s, ok := identity.SubjectOf(v, p); ok || s != (identity.Subject{}) {
 				t.Errorf("SubjectOf(%s) gives %+v, %v", p, s, ok)
 			}
 		})
 	}
 	m.Leaf("/user/carol")
-	var born uint64
-	m.View(func(v *command.Reading) { born = tree.Find(v, "/user/carol").Born })
+	var nodeID uint64
+	m.View(func(v *command.ReadView) { nodeID = tree.Find(v, "/user/carol").NodeID })
 	for epoch := range uint64(3) {
-		m.View(func(v *command.Reading) {
-			if s, ok := identity.SubjectOf(v, "/user/carol"); !ok || s != (identity.Subject{Born: born, Epoch: epoch}) {
-				t.Errorf("SubjectOf(/user/carol) gives %+v, %v; want born %d in epoch %d", s, ok, born, epoch)
+		m.View(func(v *command.ReadView) {
+			if s, ok := identity.SubjectOf(v, "/user/carol"); !ok || s != (identity.Subject{NodeID: nodeID, Epoch: epoch}) {
+				t.Errorf("SubjectOf(/user/carol) gives %+v, %v; want born %d in epoch %d", s, ok, nodeID, epoch)
 			}
 		})
 		revoke(m, "/user/carol", "")

@@ -109,7 +109,7 @@ func TestEphemeralAccount(t *testing.T) {
 	if _, err := fsmtest.Ask(m.Operator, ledger.Balance, &pb.BalanceRequest{Path: "/account/job/17"}); fault.KindOf(err) != fault.NotFound {
 		t.Errorf("the balance of what has gone gives %v", err)
 	}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if n := tree.Find(v, "/account/job/17"); n != nil {
 			t.Errorf("the node of the account is still there: %+v", n)
 		}

@@ -312,7 +312,7 @@ func TestAuditNamesActors(t *testing.T) {
 	m, _ := auditedBooks(t)
 	m.Principal("/workload/portal")
 	var caller command.Caller
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		caller = command.Caller{Principal: "/user/operator", Operator: true, Method: command.ByCertificate, Issued: v.Time,
 			Actors: []command.Actor{{Principal: "/user/first"}, {Principal: "/user/second"}}}
 	})

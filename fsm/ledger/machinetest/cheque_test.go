@@ -268,7 +268,7 @@ func TestChequeByAToken(t *testing.T) {
 		Scopes: []*pb.ScopeRoles{{Scope: "spend", Roles: []string{"/role/spender"}}},
 	}})
 	caller := command.Caller{Method: command.ByIssuer, Issued: d.Position().Time, Issuer: "https://ci", Scopes: []string{"spend"}}
-	d.View(func(v *command.Reading) {
+	d.View(func(v *command.ReadView) {
 		i, _ := identity.IssuerNamed(v, caller.Issuer)
 		caller.IssuerIndex = i.Index
 	})

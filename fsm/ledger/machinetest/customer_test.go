@@ -25,7 +25,7 @@ func personalAccount(at, owner string) *pb.OpenAccountRequest {
 // accountAccess returns the permissions that ann and ben have on some accounts.
 func accountAccess(m *fsmtest.Machine, accounts []string) map[string]bool {
 	all := make(map[string]bool)
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		for _, user := range []path.Path{"/user/ann", "/user/ben"} {
 			for _, o := range []command.Operation{command.Read, command.Spend} {
 				may := acl.MayOne(v, &command.Caller{Principal: user}, v.Time, o)

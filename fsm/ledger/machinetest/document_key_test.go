@@ -21,7 +21,7 @@ func putDocumentKey(c *fsmtest.Client, verifier string) error {
 
 func wantDocumentKeyWanted(t *testing.T, m *fsmtest.Machine, want bool) {
 	t.Helper()
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if got := ledger.DocumentKeyWanted(v); got != want {
 			t.Errorf("a key is wanted: %t, want %t", got, want)
 		}
@@ -63,7 +63,7 @@ func TestDocumentKeys(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
 	m.Upgrade()
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if k, ok := ledger.CurrentDocumentKey(v); ok {
 			t.Errorf("without any key %v signs", k)
 		}
@@ -81,7 +81,7 @@ func TestDocumentKeys(t *testing.T) {
 			}
 		}
 		wantDocumentKeyWanted(t, m, true)
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if k, _ := ledger.CurrentDocumentKey(v); i > 0 && k.Verifier != made[i-1] {
 				t.Errorf("until another is made %s signs, want %s", k.Verifier, made[i-1])
 			}
@@ -90,7 +90,7 @@ func TestDocumentKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		made = append(made, verifier)
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			k, ok := ledger.CurrentDocumentKey(v)
 			if !ok || k.Verifier != verifier || string(k.Sealed) != "\x01\x00\x02" || k.RootKey != "root" || k.Created != v.Time {
 				t.Errorf("after %s was made %+v signs", verifier, k)
@@ -126,7 +126,7 @@ func TestDocumentKeys(t *testing.T) {
 			t.Errorf("key %d of %d is %v", i, len(made), k)
 		}
 	}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if all := ledger.Verifiers(v); !slices.Equal(listed, made) || !slices.Equal(all, made) {
 			t.Errorf("listed are %q and %q, made were %q", listed, all, made)
 		}
@@ -143,7 +143,7 @@ func wantDocumentKeys(t *testing.T, m *fsmtest.Machine, valid, revoked []string)
 	if !slices.EqualFunc(res.Keys, valid, is) || !slices.EqualFunc(res.Revoked, revoked, is) {
 		t.Errorf("got %v, want the keys %q, and %q revoked", res, valid, revoked)
 	}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if got := ledger.ValidVerifiers(v); !slices.Equal(got, valid) {
 			t.Errorf("got the valid keys %q, want %q", got, valid)
 		}

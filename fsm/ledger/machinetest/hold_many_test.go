@@ -109,7 +109,7 @@ func TestMoreHoldsExpireThanAnEntryBears(t *testing.T) {
 	if results[2].Index != made.Index {
 		t.Errorf("what was made at index %d is answered %+v", made.Index, results[2])
 	}
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		if at, due := ledger.Due(v, v.Time); !due || at > v.Time {
 			t.Errorf("the next hold is due at %d, %t, the log time is %d", at, due, v.Time)
 		}

@@ -166,7 +166,7 @@ func TestRefundedInvoiceIsOverdue(t *testing.T) {
 	t.Parallel()
 	m := invoiceBooks(t)
 	s := anInvoice("i")
-	m.View(func(v *command.Reading) { s.GetIssueInvoice().DueUnixNanos = v.Time + hour })
+	m.View(func(v *command.ReadView) { s.GetIssueInvoice().DueUnixNanos = v.Time + hour })
 	hash := mustOp(m, s).Results[0].Hash
 	mustOp(m, payingInvoice(&pb.PayInvoice{Id: "p", Invoice: "i", Hash: hash, Debit: "/account/a"}))
 	m.Wait(hour)
@@ -205,7 +205,7 @@ func testInvoiceStates(t *testing.T, format uint32) {
 	for state, bring := range invoiceStates {
 		m := invoiceBooksAt(t, format)
 		s := anInvoice("i")
-		m.View(func(v *command.Reading) { s.GetIssueInvoice().DueUnixNanos = v.Time + hour })
+		m.View(func(v *command.ReadView) { s.GetIssueInvoice().DueUnixNanos = v.Time + hour })
 		hash := mustOp(m, s).Results[0].Hash
 		bring(m, hash)
 		isOpen := state == "open" || state == "overdue"

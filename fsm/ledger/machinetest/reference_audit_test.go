@@ -56,7 +56,7 @@ func (r *referenceRun) noteAudit(c *statev1.Command, result fsm.Result, first in
 		Index: r.plain.index, UnixNanos: r.plain.now, Principal: c.Caller.Principal, RequestId: c.RequestId,
 		Command: c.Name, Refusal: refusal, Entries: uint32(len(r.plain.entries) - first),
 	}
-	r.machine.View(func(v *command.Reading) {
+	r.machine.View(func(v *command.ReadView) {
 		if c.Caller.Operator && system.CurrentFormat(v) >= tree.SeparateOperatorFormat { // a user has the same path
 			line.PrincipalNow = "/user/operator (cluster operator)"
 		}
@@ -67,7 +67,7 @@ func (r *referenceRun) noteAudit(c *statev1.Command, result fsm.Result, first in
 // verify lets the ledger work itself out from its journal: it must find nothing.
 func (r *referenceRun) verify(t *rapid.T) {
 	t.Helper()
-	r.machine.View(func(v *command.Reading) {
+	r.machine.View(func(v *command.ReadView) {
 		got, err := ledger.Verify(v, func(*pb.VerifyResponse) error { return nil })
 		if err != nil {
 			t.Fatalf("verify: %v", err)

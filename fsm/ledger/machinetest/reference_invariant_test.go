@@ -273,7 +273,7 @@ func wantScale(t *rapid.T, scale int, amounts ...string) {
 // checkState is invariants 7 and 16.
 func (r *referenceRun) checkState(t *rapid.T) {
 	t.Helper()
-	r.machine.View(func(v *command.Reading) {
+	r.machine.View(func(v *command.ReadView) {
 		if err := v.Verify(nil); err != nil {
 			t.Fatalf("7: %v", err)
 		}

@@ -60,7 +60,7 @@ func TestAgreesOnWhoMay(t *testing.T) {
 func (r *referenceRun) addAlice() {
 	const alice = "/user/alice"
 	client := r.machine.Principal(alice)
-	born := r.machine.Position().Index
+	nodeID := r.machine.Position().Index
 	r.machine.Clause("/account", command.View)
 	r.machine.Clause("/account/unit", command.View, "/role/none")
 	rights := map[string][]string{"Read": {"/account/a", "/account/b", "/account/full"}, "Spend": {"/account/a", "/account/grid"}}
@@ -71,7 +71,7 @@ func (r *referenceRun) addAlice() {
 		r.machine.Clause(path.Path(at), command.Spend)
 	}
 	r.next()
-	r.plain.people[alice] = born
+	r.plain.people[alice] = nodeID
 	r.callers = append(r.callers, sender{client, plainCaller{
 		principal: alice,
 		may: func(l *plainLedger, operation, at string) fault.Kind {

@@ -93,8 +93,8 @@ type plainHold struct {
 
 // plainParty is a principal, and when the one that was meant was made: 0 is nobody.
 type plainParty struct {
-	name string
-	born uint64
+	name   string
+	nodeID uint64
 }
 
 // who gives who has a name now.
@@ -102,13 +102,13 @@ func (l *plainLedger) who(name string) plainParty { return plainParty{name, l.pe
 
 // isCaller says whether the caller is the one that was meant.
 func (r *plainRun) isCaller(p plainParty) bool {
-	return p.born != 0 && p == r.who(r.caller.principal)
+	return p.nodeID != 0 && p == r.who(r.caller.principal)
 }
 
 // entrusted gives who is given a right by name. Alice sees nobody but herself.
 func (r *plainRun) entrusted(name string) (plainParty, *plainFault) {
 	p := r.who(name)
-	if p.born == 0 || name != r.caller.principal && !r.caller.operator {
+	if p.nodeID == 0 || name != r.caller.principal && !r.caller.operator {
 		return p, refuse(fault.NotFound)
 	}
 	return p, nil

@@ -247,7 +247,7 @@ func TestAccountsAreNodes(t *testing.T) {
 func wantNodes(t *testing.T, m *fsmtest.Machine, want string) {
 	t.Helper()
 	var all []string
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		for n := range tree.Descendants(v, tree.Accounts, "") {
 			all = append(all, fmt.Sprint(n.Path[len("/account/"):], " ", n.Kind))
 		}

@@ -21,7 +21,7 @@ import (
 // verify verifies the state of a machine.
 func verify(t fsmtest.T, m *fsmtest.Machine) (res *pb.VerifyResponse) {
 	t.Helper()
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		var err error
 		if res, err = ledger.Verify(v, func(*pb.VerifyResponse) error { return nil }); err != nil {
 			t.Fatalf("Verify: %v", err)
@@ -239,7 +239,7 @@ func TestVerifyEndsWhenItIsTold(t *testing.T) {
 		}
 	}
 	said := 0
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		_, err := ledger.Verify(v, func(far *pb.VerifyResponse) error {
 			if far.Entries == 0 {
 				t.Errorf("so far it is %v", far)
@@ -361,9 +361,9 @@ func (d *drawn) step() *pb.Step {
 
 // copyOf gives an engine with the state of the ledger of a machine: what a node
 // has on its disk.
-func copyOf(m *fsmtest.Machine) (engine *kv.Memory, at command.Reading) {
+func copyOf(m *fsmtest.Machine) (engine *kv.Memory, at command.ReadView) {
 	engine = kv.NewMemory()
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		var writes []kv.Write
 		for key, value := range v.Dump() {
 			inMemory := bytes.HasPrefix(key, []byte("ledger/account_by_path\x00")) || bytes.HasPrefix(key, []byte("ledger/metadata_by_label\x00"))
@@ -372,13 +372,13 @@ func copyOf(m *fsmtest.Machine) (engine *kv.Memory, at command.Reading) {
 			}
 		}
 		engine.Commit(writes)
-		at = command.Reading{Index: v.Index, Time: v.Time}
+		at = command.ReadView{Index: v.Index, Time: v.Time}
 	})
 	return engine, at
 }
 
 // verifyCopy verifies what the engine holds.
-func verifyCopy(t *testing.T, engine *kv.Memory, at command.Reading) []string {
+func verifyCopy(t *testing.T, engine *kv.Memory, at command.ReadView) []string {
 	t.Helper()
 	at.View = kv.Open(engine, &audit.Schema, &ledger.Schema, &tree.Schema).View()
 	defer at.View.Close()

@@ -19,7 +19,7 @@ func Record(m *fsmtest.Machine) {
 
 // Events returns the events since Record, oldest first.
 func Events(m *fsmtest.Machine) (events []notify.Event) {
-	m.View(func(v *command.Reading) {
+	m.View(func(v *command.ReadView) {
 		d, _ := notify.FindDestination(v, webhook)
 		for _, message := range d.Due(v, math.MaxInt64, math.MaxInt) {
 			events = append(events, message.Event)

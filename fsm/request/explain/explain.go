@@ -25,7 +25,7 @@ import (
 
 // Explainer describes approval requests for one reader. The asker is the user who made a request.
 type Explainer struct {
-	v     *command.Reading
+	v     *command.ReadView
 	names *acl.Names
 	// res is the request at hand.
 	res *pb.AskedCommand
@@ -34,7 +34,7 @@ type Explainer struct {
 }
 
 // New returns an Explainer for the caller of a query.
-func New(v *command.Reading, names *acl.Names) *Explainer { return &Explainer{v: v, names: names} }
+func New(v *command.ReadView, names *acl.Names) *Explainer { return &Explainer{v: v, names: names} }
 
 // Explain adds the headline, project, asset and resource to a request that has its asker's name and summary.
 // One that has not ended also gets its changes and warnings. A renewal or a change of an allocation that is no longer
@@ -100,7 +100,7 @@ func (e *Explainer) wish(req proto.Message) string {
 }
 
 // query answers a query for the reader. It returns nil if that is refused.
-func query[Req, Res proto.Message](v *command.Reading, q command.Query[Req, Res], req Req) (res Res) {
+func query[Req, Res proto.Message](v *command.ReadView, q command.Query[Req, Res], req Req) (res Res) {
 	needs, err := q.Needs(v, req)
 	if err != nil || acl.Allow(v, &v.Caller, v.Time, needs) != nil {
 		return res
@@ -200,7 +200,7 @@ func day(nanos int64) string {
 func lastDay(end int64) string { return day(max(end-1, 0)) }
 
 // Decision returns what an approver changed, such as "100,000 SU until 31 Dec 2027", or "".
-func Decision(v *command.Reading, r *pb.AskedCommand) string {
+func Decision(v *command.ReadView, r *pb.AskedCommand) string {
 	var parts []string
 	if r.ApprovedAmount != "" {
 		parts = append(parts, quantity(v, r, r.ApprovedAmount))

@@ -118,7 +118,7 @@ func (e *Explainer) setContact(c *pb.SetContactRequest) string {
 }
 
 // quantity writes a value of a request's amount, with its asset or the unit of its resource.
-func quantity(v *command.Reading, r *pb.AskedCommand, text string) string {
+func quantity(v *command.ReadView, r *pb.AskedCommand, text string) string {
 	if r.Resource != "" {
 		return claim.UnitOf(v, path.Path(r.Resource)).FormatLimit(text)
 	}

@@ -7,15 +7,15 @@ import (
 
 // An orphan is a grant or denial whose subject has been removed. Other people can create any number of rules that
 // name a person, and that must not make the person's removal fail. The removal therefore deletes one batch, and the
-// rest are deleted in the background. Until then they have no effect, because rules identify their subject by Born,
+// rest are deleted in the background. Until then they have no effect, because rules identify their subject by NodeID,
 // a node id that is never reused.
 
 // droppedAtOnce is how many rules of a removed subject are deleted in one step.
 const droppedAtOnce = 256
 
-// orphans has the Born of the removed subjects that still have rules.
-var orphans = kv.NewTable(&Schema, "permission/orphan", func(born *uint64, f kv.Fields) kv.Fields { return f.Uint(born) },
-	func(born uint64) kv.Uint64Key { return kv.Uint64Key(born) }, kv.Resident).Since(Format)
+// orphans has the NodeID of the removed subjects that still have rules.
+var orphans = kv.NewTable(&Schema, "permission/orphan", func(nodeID *uint64, f kv.Fields) kv.Fields { return f.Uint(nodeID) },
+	func(nodeID uint64) kv.Uint64Key { return kv.Uint64Key(nodeID) }, kv.Resident).Since(Format)
 
 // HasOrphans reports whether rules of removed subjects are left.
 func HasOrphans(r kv.Reader) bool { return !orphans.Empty(r) }

@@ -26,13 +26,13 @@ const Format = 7
 // Schema lists the tables of the package.
 var Schema kv.Schema
 
-// Node refers to a node of the tree by its path and its unique id (Born), like tree.Ref.
+// Node refers to a node of the tree by its path and its unique id (NodeID), like tree.Ref.
 type Node struct {
-	Path path.Path
-	Born uint64
+	Path   path.Path
+	NodeID uint64
 }
 
-func (n *Node) fields(f kv.Fields) kv.Fields { return f.Path(&n.Path).Uint(&n.Born) }
+func (n *Node) fields(f kv.Fields) kv.Fields { return f.Path(&n.Path).Uint(&n.NodeID) }
 
 // Everyone is the subject that stands for all principals.
 var Everyone = Node{}
@@ -119,10 +119,10 @@ func KeyOf(p path.Path, subject Node) Key {
 	if subject.IsGroup() {
 		class = ofGroup
 	}
-	var born [8]byte
+	var nodeID [8]byte
 	var digits [16]byte
-	binary.BigEndian.PutUint64(born[:], subject.Born)
-	hex.Encode(digits[:], born[:])
+	binary.BigEndian.PutUint64(nodeID[:], subject.NodeID)
+	hex.Encode(digits[:], nodeID[:])
 	return Key(string(p) + class + string(digits[:]))
 }
 

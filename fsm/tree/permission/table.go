@@ -32,7 +32,7 @@ func newTable(kind string) *Table {
 	t := &Table{Kind: kind}
 	t.rules = kv.NewHashed(&Schema, name, (*Rule).fields, Rule.Key, 0).Since(Format)
 	t.marks = kv.NewHashed(&Schema, name+"_mark", (*Mark).fields, func(m Mark) path.Path { return m.At.Path }, 0).Since(Format)
-	t.bySubject = kv.NewIndex(&Schema, t.rules, name+"_by_subject", func(x Rule, add func(kv.Uint64Key)) { add(kv.Uint64Key(x.Subject.Born)) })
+	t.bySubject = kv.NewIndex(&Schema, t.rules, name+"_by_subject", func(x Rule, add func(kv.Uint64Key)) { add(kv.Uint64Key(x.Subject.NodeID)) })
 	t.rules.KeepHistory(kv.History[Rule]{Boundary: (*Rule).nextEnd})
 	t.marks.KeepHistory(kv.History[Mark]{})
 	return t

@@ -139,12 +139,12 @@ func (t *Table) setMark(tx *command.Tx, rule *Rule, hasAny bool) {
 	}
 }
 
-// chargeKey returns the key under which a rule counts against its creator's limit. It uses node ids (Born), so it
+// chargeKey returns the key under which a rule counts against its creator's limit. It uses node ids (NodeID), so it
 // stays the same after a rename.
 func (t *Table) chargeKey(rule *Rule) kv.Key {
 	key := kv.StringKey(t.Kind).AppendKey(nil)
-	key = kv.AppendUint64Key(key, rule.At.Born)
-	return partialKey(kv.AppendUint64Key(key, rule.Subject.Born))
+	key = kv.AppendUint64Key(key, rule.At.NodeID)
+	return partialKey(kv.AppendUint64Key(key, rule.Subject.NodeID))
 }
 
 // Forget deletes the rules on a node that is removed, and those that name it. If these are many, it
@@ -158,8 +158,8 @@ func Forget(tx *command.Tx, n Node) {
 			t.marks.Delete(tx.Tx, n.Path)
 		}
 	}
-	if !dropSomeOf(tx, n.Born) {
-		orphans.Put(tx.Tx, n.Born)
+	if !dropSomeOf(tx, n.NodeID) {
+		orphans.Put(tx.Tx, n.NodeID)
 	}
 }
 

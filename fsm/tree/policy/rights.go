@@ -26,7 +26,7 @@ type Rights struct {
 // A Source is a node whose clauses contributed to Rights. It records the cost of evaluating them, so that a
 // cache hit is charged the same work as a miss.
 type Source struct {
-	Born uint64
+	NodeID uint64
 	// Cost is in units of work, for this node alone.
 	Cost int
 	// Sets and Roles count the role sets and roles in the clauses of this node and its ancestors.

@@ -22,7 +22,7 @@ func Erase(tx *command.Tx, name string, isHeld bool, pseudonymAt func(int64) str
 	for _, stored := range slices.Collect(OfName(tx, name)) {
 		p := stored
 		p.Pseudonym = pseudonymAt(p.Since)
-		if p.Holder.Born != 0 || !isHeld { // a restore needs the name of a present holder
+		if p.Holder.NodeID != 0 || !isHeld { // a restore needs the name of a present holder
 			p.Name = ""
 		}
 		if p.Pseudonym != "" && p != stored {

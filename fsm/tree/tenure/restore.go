@@ -31,8 +31,8 @@ func Restore(tx *command.Tx, r *command.Restore, holderOf func(r kv.Reader, name
 		}
 		heads.Put(tx.Tx, current)
 		before, after := holderOf(r.Cluster, name), holderOf(tx, name)
-		if before.Born != after.Born {
-			endPeriod(tx, Period{hash: current.hash, Name: name, Until: tx.Time, Holder: before}, after.Born == 0)
+		if before.NodeID != after.NodeID {
+			endPeriod(tx, Period{hash: current.hash, Name: name, Until: tx.Time, Holder: before}, after.NodeID == 0)
 		}
 	}
 }

@@ -101,8 +101,8 @@ var (
 	periods = kv.NewTable(&tree.Schema, "tree/tenure", (*Period).fields, func(p Period) periodKey { return periodKey{p.hash, p.Until} }, 0)
 
 	periodsByHolder = kv.NewIndex(&tree.Schema, periods, "tree/tenure_by_holder", func(p Period, add func(kv.Uint64Key)) {
-		if p.Holder.Born != 0 {
-			add(kv.Uint64Key(p.Holder.Born))
+		if p.Holder.NodeID != 0 {
+			add(kv.Uint64Key(p.Holder.NodeID))
 		}
 	})
 
@@ -129,7 +129,7 @@ func endPeriod(tx *command.Tx, p Period, leavesVacant bool) {
 	h, _ := heads.Get(tx, p.hash)
 	p.Since, p.Until = h.since, max(p.Until, h.since+1)
 	p.SinceIndex, p.UntilIndex = h.index, tx.Index
-	if p.Holder.Born == 0 {
+	if p.Holder.NodeID == 0 {
 		p.Pseudonym = h.pseudonym
 	}
 	periods.Insert(tx.Tx, p)
@@ -171,10 +171,10 @@ func endedAfter(r kv.Reader, hash nameHash, at int64) iter.Seq[Period] {
 	return periods.Between(r, periodKey{hash, at + 1}, periodKey{hash, math.MaxInt64})
 }
 
-// LastOf returns the last ended period in which the principal with the id born held the name.
-func LastOf(r kv.Reader, name string, born uint64) (Period, bool) {
+// LastOf returns the last ended period in which the principal with the id nodeID held the name.
+func LastOf(r kv.Reader, name string, nodeID uint64) (Period, bool) {
 	hash := hashOf(name)
-	for p := range periodsByHolder.Scan(r, kv.Uint64Key(born), periodKey{hash, math.MaxInt64}, true) {
+	for p := range periodsByHolder.Scan(r, kv.Uint64Key(nodeID), periodKey{hash, math.MaxInt64}, true) {
 		return p, p.hash == hash
 	}
 	return Period{}, false
@@ -184,8 +184,8 @@ func LastOf(r kv.Reader, name string, born uint64) (Period, bool) {
 func All(r kv.Reader) iter.Seq[Period] { return periods.All(r) }
 
 // OfHolder returns the periods of the paths and logins that a principal has given up, also by being removed.
-func OfHolder(r kv.Reader, born uint64) iter.Seq[Period] {
-	return periodsByHolder.Scan(r, kv.Uint64Key(born), nil, false)
+func OfHolder(r kv.Reader, nodeID uint64) iter.Seq[Period] {
+	return periodsByHolder.Scan(r, kv.Uint64Key(nodeID), nil, false)
 }
 
 // OfName returns the ended periods of a name, the oldest first.
@@ -194,7 +194,7 @@ func OfName(r kv.Reader, name string) iter.Seq[Period] { return endedAfter(r, ha
 // LastKnown returns a reference to a removed principal with the path that she had last.
 func LastKnown(r kv.Reader, person tree.Ref) tree.Ref {
 	var newest int64
-	for p := range OfHolder(r, person.Born) {
+	for p := range OfHolder(r, person.NodeID) {
 		if p.Until > newest {
 			newest, person = p.Until, p.Holder
 		}

@@ -95,12 +95,12 @@ func (a *API) createDemoProject(ctx context.Context, req proto.Message) error {
 
 // latest returns the newest state for a caller whose credential is valid in it. Signed URLs are
 // credentials, so none may be issued from a state in which a revoked permission still exists.
-func (a *API) latest(ctx context.Context, caller command.Caller) (*command.Reading, error) {
+func (a *API) latest(ctx context.Context, caller command.Caller) (*command.ReadView, error) {
 	v, err := a.server.LatestView(ctx, caller)
 	if err != nil {
 		return nil, err
 	}
-	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
+	if err := identity.CheckCredential(v, &v.Caller, v.Time); err != nil {
 		v.Close()
 		return nil, err
 	}
@@ -110,11 +110,11 @@ func (a *API) latest(ctx context.Context, caller command.Caller) (*command.Readi
 // tiers caches the tiers (the classes of storage within stores) that one call has opened.
 type tiers struct {
 	registry *filestore.Registry
-	view     *command.Reading
+	view     *command.ReadView
 	open     map[string]*filestore.Tier
 }
 
-func (a *API) tiers(v *command.Reading) *tiers {
+func (a *API) tiers(v *command.ReadView) *tiers {
 	return &tiers{a.stores, v, make(map[string]*filestore.Tier)}
 }
 
@@ -156,7 +156,7 @@ func transferOf(signed blob.Request) *pb.DriveTransfer {
 	return t
 }
 
-func encodeGrant(v *command.Reading, grant *statev1.DriveGrant) []byte {
+func encodeGrant(v *command.ReadView, grant *statev1.DriveGrant) []byte {
 	grant.Caller = fsm.EncodeCaller(&v.Caller)
 	b, _ := proto.Marshal(grant) // all its strings came from messages
 	return b

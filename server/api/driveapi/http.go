@@ -184,7 +184,7 @@ func (a *API) put(w http.ResponseWriter, r *http.Request, api pb.DriveClient, fi
 		return err
 	}
 	put.Upload = begun.Uploads[0].Id
-	err = a.receive(w, r, func(v *command.Reading) (drive.Upload, bool) { return drive.FindUpload(v, put.Upload) })
+	err = a.receive(w, r, func(v *command.ReadView) (drive.Upload, bool) { return drive.FindUpload(v, put.Upload) })
 	if err == nil {
 		err = beforeCommit()
 	}

@@ -35,7 +35,7 @@ import (
 const linkPrefix = "/s/"
 
 // linkToken returns the part of a link's URL that grants access: its id and a secret of 160 bits.
-func (a *API) linkToken(v *command.Reading, l drive.Link) (string, error) {
+func (a *API) linkToken(v *command.ReadView, l drive.Link) (string, error) {
 	secret, err := a.keyring.Derive(v, links, fmt.Sprintf("acquired link v1 %s %d", l.ID, l.Secret), 20)
 	return l.ID.String() + "-" + strings.ToLower(base32.StdEncoding.EncodeToString(secret)), err
 }
@@ -77,7 +77,7 @@ func (a *API) Links() http.Handler {
 func (a *API) serveLink(w http.ResponseWriter, r *http.Request) error {
 	token, below, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, linkPrefix), "/")
 	var l drive.Link
-	err := a.inLatest(r.Context(), func(v *command.Reading) (err error) {
+	err := a.inLatest(r.Context(), func(v *command.ReadView) (err error) {
 		l, err = a.checkToken(v, token)
 		return err
 	})
@@ -121,7 +121,7 @@ func (a *API) serveLink(w http.ResponseWriter, r *http.Request) error {
 }
 
 // inLatest calls read with the latest state, and closes the view so that it is not held during a transfer.
-func (a *API) inLatest(ctx context.Context, read func(*command.Reading) error) error {
+func (a *API) inLatest(ctx context.Context, read func(*command.ReadView) error) error {
 	ctx, cancel := context.WithTimeout(ctx, call.DefaultTimeout)
 	defer cancel()
 	v, err := a.server.LatestView(ctx, command.Caller{})
@@ -132,7 +132,7 @@ func (a *API) inLatest(ctx context.Context, read func(*command.Reading) error) e
 	return read(v)
 }
 
-func (a *API) checkToken(v *command.Reading, token string) (drive.Link, error) {
+func (a *API) checkToken(v *command.ReadView, token string) (drive.Link, error) {
 	text, _, _ := strings.Cut(token, "-")
 	id, _ := command.ParseID(text)
 	l, ok := drive.FindLink(v, id)
@@ -146,8 +146,8 @@ func (a *API) checkToken(v *command.Reading, token string) (drive.Link, error) {
 	return l, err
 }
 
-func (a *API) asLink(ctx context.Context, l drive.Link, read func(*command.Reading, *drive.Access) error) error {
-	return a.inLatest(ctx, func(v *command.Reading) error {
+func (a *API) asLink(ctx context.Context, l drive.Link, read func(*command.ReadView, *drive.Access) error) error {
+	return a.inLatest(ctx, func(v *command.ReadView) error {
 		access, err := drive.AccessByLink(v, v.Time, l)
 		if err != nil {
 			return err
@@ -158,7 +158,7 @@ func (a *API) asLink(ctx context.Context, l drive.Link, read func(*command.Readi
 
 func (a *API) getByLink(w http.ResponseWriter, r *http.Request, l drive.Link, target string) error {
 	var respond func() error
-	err := a.asLink(r.Context(), l, func(v *command.Reading, access *drive.Access) error {
+	err := a.asLink(r.Context(), l, func(v *command.ReadView, access *drive.Access) error {
 		file, err := access.Stat(&pb.StatFileRequest{Path: target})
 		_, writable := access.UploadTier(target)
 		if errors.Is(err, fault.Denied) && writable && target == l.Root()+"/" && wantsHTML(r) {
@@ -222,7 +222,7 @@ func (a *API) sendByLink(w http.ResponseWriter, r *http.Request, l drive.Link, t
 
 func (a *API) mayStillRead(ctx context.Context, l drive.Link, file *pb.DriveFile) error {
 	version, _ := command.ParseID(file.Version)
-	err := a.asLink(ctx, l, func(_ *command.Reading, access *drive.Access) error { return access.MayStillRead(version, l.ID) })
+	err := a.asLink(ctx, l, func(_ *command.ReadView, access *drive.Access) error { return access.MayStillRead(version, l.ID) })
 	if errors.Is(err, fault.NotFound) {
 		return fault.Denied.New("the link is no longer valid")
 	}
@@ -234,7 +234,7 @@ func (a *API) putByLink(w http.ResponseWriter, r *http.Request, l drive.Link, ta
 		return fault.Invalid.New("a PUT through a link cannot be conditional")
 	}
 	version, err := unmodifiedVersion(r, func() (file *pb.DriveFile, err error) {
-		err = a.asLink(r.Context(), l, func(_ *command.Reading, access *drive.Access) (err error) {
+		err = a.asLink(r.Context(), l, func(_ *command.ReadView, access *drive.Access) (err error) {
 			file, err = access.Stat(&pb.StatFileRequest{Path: target})
 			return err
 		})
@@ -294,7 +294,7 @@ func (a *API) uploadByLink(w http.ResponseWriter, r *http.Request, l drive.Link,
 		return err
 	}
 	var once sync.Once // a long transfer looks for its upload again, from another goroutine
-	err := a.receive(w, r, func(v *command.Reading) (drive.Upload, bool) {
+	err := a.receive(w, r, func(v *command.ReadView) (drive.Upload, bool) {
 		u, ok := drive.FindLinkUpload(v, nonce)
 		once.Do(func() { put.Upload = u.ID.String() })
 		return u, ok
@@ -318,7 +318,7 @@ func (a *API) checkNewFileByLink(ctx context.Context, l drive.Link, file string)
 	if !l.Read {
 		return nil
 	}
-	return a.asLink(ctx, l, func(_ *command.Reading, access *drive.Access) error {
+	return a.asLink(ctx, l, func(_ *command.ReadView, access *drive.Access) error {
 		stat := func(_ context.Context, req *pb.StatFileRequest, _ ...grpc.CallOption) (*pb.DriveFile, error) {
 			return access.Stat(req)
 		}

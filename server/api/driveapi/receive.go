@@ -38,11 +38,11 @@ func newUpload(r *http.Request, target string) (*pb.NewUpload, error) {
 
 // receive writes the body of a PUT to the object of an upload, and reports its hash to the cluster.
 // Permissions were checked when the upload began, and are checked again when it is committed.
-func (a *API) receive(w http.ResponseWriter, r *http.Request, find func(*command.Reading) (drive.Upload, bool)) error {
+func (a *API) receive(w http.ResponseWriter, r *http.Request, find func(*command.ReadView) (drive.Upload, bool)) error {
 	var u drive.Upload
 	var tier *filestore.Tier
 	stillOpen := func() error {
-		return a.inLatest(r.Context(), func(v *command.Reading) (err error) {
+		return a.inLatest(r.Context(), func(v *command.ReadView) (err error) {
 			found, ok := find(v)
 			if !ok {
 				return fault.Conflict.New("the upload was abandoned")

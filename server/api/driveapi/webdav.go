@@ -77,7 +77,7 @@ func (c mountClient) Op(ctx context.Context, req *pb.DriveOpRequest, options ...
 	return c.DriveClient.Op(ctx, req, options...)
 }
 
-func (f userFiles) Read(ctx context.Context, read func(*command.Reading, *drive.Access) error) error {
+func (f userFiles) Read(ctx context.Context, read func(*command.ReadView, *drive.Access) error) error {
 	ctx, cancel := context.WithTimeout(ctx, call.DefaultTimeout)
 	defer cancel()
 	v, err := f.api.latest(ctx, f.caller)
@@ -107,7 +107,7 @@ type linkFiles struct {
 	link drive.Link
 }
 
-func (f linkFiles) Read(ctx context.Context, read func(*command.Reading, *drive.Access) error) error {
+func (f linkFiles) Read(ctx context.Context, read func(*command.ReadView, *drive.Access) error) error {
 	err := f.api.asLink(ctx, f.link, read)
 	if errors.Is(err, fault.NotFound) {
 		return errNoLink

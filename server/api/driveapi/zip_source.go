@@ -32,7 +32,7 @@ type linkSource struct {
 }
 
 func (s linkSource) list(ctx context.Context, req *pb.ListFilesRequest) (page *pb.ListFilesResponse, err error) {
-	err = s.api.asLink(ctx, s.link, func(_ *command.Reading, access *drive.Access) (err error) {
+	err = s.api.asLink(ctx, s.link, func(_ *command.ReadView, access *drive.Access) (err error) {
 		page, err = access.List(req)
 		return err
 	})
@@ -42,7 +42,7 @@ func (s linkSource) list(ctx context.Context, req *pb.ListFilesRequest) (page *p
 func (s linkSource) find(ctx context.Context, file string) (zipFile, error) {
 	var content drive.Content
 	var tier *filestore.Tier
-	err := s.api.asLink(ctx, s.link, func(v *command.Reading, access *drive.Access) (err error) {
+	err := s.api.asLink(ctx, s.link, func(v *command.ReadView, access *drive.Access) (err error) {
 		content, err = access.Content(&pb.StatFileRequest{Path: file})
 		if err == nil {
 			tier, err = s.api.stores.Tier(v, content.Object.Tier)

@@ -70,9 +70,9 @@ func (a *API) TakeLogin(ctx context.Context, req *pb.TakeLoginRequest) (*pb.Cred
 		return nil, fault.Denied.New("the login was denied")
 	case asked.By == "":
 		return &pb.Credential{}, nil
-	// The approver was removed or replaced (Born differs), or the approver's credentials were revoked (Epoch
+	// The approver was removed or replaced (NodeID differs), or the approver's credentials were revoked (Epoch
 	// differs).
-	case !there || subject != identity.Subject{Born: asked.Born, Epoch: asked.Epoch}:
+	case !there || subject != identity.Subject{NodeID: asked.NodeID, Epoch: asked.Epoch}:
 		return nil, fault.Denied.New("the login was revoked")
 	}
 	// A retry gets another credential for the same session.

@@ -50,7 +50,7 @@ func (a *API) directoryFor(name string) (login directoryLogin, ok bool) {
 // because a directory accepts many spellings of one name.
 func (a *API) loginDirectory(ctx context.Context, login directoryLogin, req *pb.LoginPasswordRequest, lifetime time.Duration) (*pb.Credential, error) {
 	attempt := loginAttempt{principal: login.typed, source: call.Source(ctx)}
-	checkLockout := func(v *command.Reading) error {
+	checkLockout := func(v *command.ReadView) error {
 		defer v.Close()
 		attempt.remembered = a.deviceOf(v, attempt.principal, req.Device) != ""
 		return a.checkLockout(ctx, v, attempt)

@@ -12,7 +12,7 @@ import (
 
 // latestExpiry returns the latest log time at which a token may expire. A token must not outlive the caller's roles
 // that it lists, nor the caller's permission for the operations on p.
-func (a *API) latestExpiry(v *command.Reading, p path.Path, operationNames, roleNames []string) (int64, error) {
+func (a *API) latestExpiry(v *command.ReadView, p path.Path, operationNames, roleNames []string) (int64, error) {
 	operations := []command.Operation{command.View}
 	for _, name := range operationNames {
 		o, err := command.ParseOperation(name)

@@ -75,7 +75,7 @@ func (a *API) Service() rpc.Service {
 }
 
 // vouch issues a credential for the request's subject, if the caller of v may vouch for (act as) that subject.
-func (a *API) vouch(ctx context.Context, v *command.Reading, req *pb.VouchRequest) (*pb.Credential, error) {
+func (a *API) vouch(ctx context.Context, v *command.ReadView, req *pb.VouchRequest) (*pb.Credential, error) {
 	subject, err := fsm.Ask(v, identity.Vouch, req)
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (a *API) vouch(ctx context.Context, v *command.Reading, req *pb.VouchReques
 
 func actorsOf(actors []command.Actor) (all []token.Actor) {
 	for _, a := range actors {
-		all = append(all, token.Actor{Subject: string(a.Principal), Born: a.Born, Epoch: a.Epoch, Session: a.Session, KeyID: a.Key})
+		all = append(all, token.Actor{Subject: string(a.Principal), NodeID: a.NodeID, Epoch: a.Epoch, Session: a.Session, KeyID: a.Key})
 	}
 	return all
 }
@@ -190,7 +190,7 @@ func (a *API) putDiscoveredIssuer(ctx context.Context, record *statev1.RecordIss
 	v := a.server.View(call.Of(ctx).Caller)
 	needs, err := identity.RecordIssuer.Needs(v, record)
 	if err == nil {
-		err = cmp.Or(identity.Standing(v, &v.Caller, v.Time), acl.Allow(v, &v.Caller, v.Time, needs))
+		err = cmp.Or(identity.CheckCredential(v, &v.Caller, v.Time), acl.Allow(v, &v.Caller, v.Time, needs))
 	}
 	v.Close()
 	if err == nil {

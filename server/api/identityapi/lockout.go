@@ -42,7 +42,7 @@ func (try loginAttempt) nameKey() string {
 // countedName returns the name under which the cluster counts the failures of a login. An unknown user name is often
 // a password typed into the wrong field, so it must not leave this node. It is replaced by 16 bits of a keyed hash.
 // That is enough to lock it out like a real name, so a lockout does not reveal which users exist.
-func (a *API) countedName(v *command.Reading, typed path.Path) path.Path {
+func (a *API) countedName(v *command.ReadView, typed path.Path) path.Path {
 	key, err := a.keyring.Derive(v, passwords, "acquired unknown name v1", sha256.Size)
 	if err != nil { // the cluster has no seed yet
 		key = a.passwords.fallbackKey
@@ -57,7 +57,7 @@ func (a *API) countedName(v *command.Reading, typed path.Path) path.Path {
 }
 
 // checkLockout refuses an attempt whose name or network address has failed too often.
-func (a *API) checkLockout(ctx context.Context, v *command.Reading, try loginAttempt) (err error) {
+func (a *API) checkLockout(ctx context.Context, v *command.ReadView, try loginAttempt) (err error) {
 	now := a.server.Clock().Real(time.Now())
 	_, until := identity.Lockout(v, a.countedName(v, try.principal), try.remembered)
 	switch wait := time.Unix(0, until).Sub(a.server.Clock().Now()); {
@@ -76,7 +76,7 @@ func (a *API) checkLockout(ctx context.Context, v *command.Reading, try loginAtt
 
 // recordAttempt logs and counts a failed login. An empty failure means success, and clears the count. If the failure
 // cannot be recorded in the cluster's state, this node counts it locally.
-func (a *API) recordAttempt(ctx context.Context, v *command.Reading, try loginAttempt, failure string) {
+func (a *API) recordAttempt(ctx context.Context, v *command.ReadView, try loginAttempt, failure string) {
 	now := a.server.Clock().Real(time.Now())
 	name := a.countedName(v, try.principal)
 	if failure != "" {

@@ -19,7 +19,7 @@ func expandLogin(typed string) string {
 }
 
 // principalOfLogin returns the principal that a typed name or path stands for. The principal need not exist.
-func principalOfLogin(v *command.Reading, typed string) (path.Path, error) {
+func principalOfLogin(v *command.ReadView, typed string) (path.Path, error) {
 	p, err := identity.ParsePrincipal(expandLogin(typed))
 	if err != nil {
 		return "", err

@@ -17,7 +17,7 @@ import (
 // This file checks the second factor of a password login, and enrols users who are required to have one. "Codes" are
 // a user's TOTP and recovery codes. A remembered device may log in without a code.
 
-func loginPolicy(v *command.Reading, p path.Path) command.LoginPolicy {
+func loginPolicy(v *command.ReadView, p path.Path) command.LoginPolicy {
 	return command.FindLoginPolicy(v, v.Hooks, p)
 }
 
@@ -34,7 +34,7 @@ type secondFactor struct {
 }
 
 // checkSecondFactor checks the code of a user whose password was accepted, here or by a directory.
-func (a *API) checkSecondFactor(ctx context.Context, v *command.Reading, p path.Path, remembered bool, req *pb.LoginPasswordRequest) (f secondFactor, err error) {
+func (a *API) checkSecondFactor(ctx context.Context, v *command.ReadView, p path.Path, remembered bool, req *pb.LoginPasswordRequest) (f secondFactor, err error) {
 	record, ok := identity.PasswordOf(v, p)
 	hasCodes := ok && record.Codes != ""
 	switch {
@@ -53,7 +53,7 @@ func (a *API) checkSecondFactor(ctx context.Context, v *command.Reading, p path.
 }
 
 // mustEnrol reports whether a user has no two-factor login, although a source or a role requires it.
-func mustEnrol(v *command.Reading, p path.Path) bool {
+func mustEnrol(v *command.ReadView, p path.Path) bool {
 	if record, ok := identity.PasswordOf(v, p); ok && record.Codes != "" {
 		return false
 	}
@@ -61,7 +61,7 @@ func mustEnrol(v *command.Reading, p path.Path) bool {
 }
 
 // takeFirstCode turns two-factor login on, if the code shows that the user's app has the secret.
-func (a *API) takeFirstCode(ctx context.Context, v *command.Reading, p path.Path, req *pb.LoginPasswordRequest) (secondFactor, error) {
+func (a *API) takeFirstCode(ctx context.Context, v *command.ReadView, p path.Path, req *pb.LoginPasswordRequest) (secondFactor, error) {
 	if len(req.CodesId) != identity.SessionDigits {
 		return secondFactor{}, fault.Invalid.New("codes_id must be the id from new_codes in an earlier login response")
 	}

@@ -93,12 +93,12 @@ func (p *passwordLogins) hash(ctx context.Context, work func() error) error {
 }
 
 // passwordKey returns the secret key that goes into every password hash.
-func (a *API) passwordKey(v *command.Reading) ([]byte, error) {
+func (a *API) passwordKey(v *command.ReadView) ([]byte, error) {
 	return a.keyring.Derive(v, passwords, "acquired password v1", sha256.Size)
 }
 
 // totpSecrets derives the TOTP secret and the recovery codes from the id of a two-factor setup.
-func (a *API) totpSecrets(v *command.Reading, id string) (secret []byte, recovery []string, err error) {
+func (a *API) totpSecrets(v *command.ReadView, id string) (secret []byte, recovery []string, err error) {
 	secret, err = a.keyring.Derive(v, secondFactors, "acquired one-time codes v1 "+id, codeSecret)
 	if err != nil {
 		return nil, nil, err
@@ -156,7 +156,7 @@ func (a *API) LoginPassword(ctx context.Context, req *pb.LoginPasswordRequest) (
 
 // enterWithLatestView joins the queue for password checks, and then returns the latest state. While the cluster has
 // no leader, it waits outside the queue.
-func (a *API) enterWithLatestView(ctx context.Context, p path.Path) (v *command.Reading, leave func(), err error) {
+func (a *API) enterWithLatestView(ctx context.Context, p path.Path) (v *command.ReadView, leave func(), err error) {
 	err = a.server.Hold(ctx, func() (err error) {
 		leave, err = a.passwords.enter(ctx, p)
 		if err != nil {
@@ -171,7 +171,7 @@ func (a *API) enterWithLatestView(ctx context.Context, p path.Path) (v *command.
 	return v, leave, err
 }
 
-func (a *API) loginPassword(ctx context.Context, v *command.Reading, attempt loginAttempt, req *pb.LoginPasswordRequest, lifetime time.Duration) (*pb.Credential, error) {
+func (a *API) loginPassword(ctx context.Context, v *command.ReadView, attempt loginAttempt, req *pb.LoginPasswordRequest, lifetime time.Duration) (*pb.Credential, error) {
 	failure, err := a.verifyPassword(ctx, v, attempt, req.Password)
 	record, _ := identity.PasswordOf(v, attempt.principal)
 	var factor secondFactor
@@ -211,7 +211,7 @@ func (a *API) loginPassword(ctx context.Context, v *command.Reading, attempt log
 
 // verifyPassword returns why the password is refused, or "" if it is correct. The reason is for logs only. A hash is
 // computed in every case, so that timing does not reveal the reason.
-func (a *API) verifyPassword(ctx context.Context, v *command.Reading, attempt loginAttempt, text string) (failure string, err error) {
+func (a *API) verifyPassword(ctx context.Context, v *command.ReadView, attempt loginAttempt, text string) (failure string, err error) {
 	record, hasPassword := identity.PasswordOf(v, attempt.principal)
 	var key []byte
 	if _, ok := identity.CurrentSeed(v); ok {
@@ -246,7 +246,7 @@ func (a *API) verifyPassword(ctx context.Context, v *command.Reading, attempt lo
 }
 
 // deviceOf returns the id of the remembered device that has the secret, or "".
-func (a *API) deviceOf(v *command.Reading, p path.Path, secret string) (id string) {
+func (a *API) deviceOf(v *command.ReadView, p path.Path, secret string) (id string) {
 	if secret == "" {
 		return ""
 	}
@@ -260,7 +260,7 @@ func (a *API) deviceOf(v *command.Reading, p path.Path, secret string) (id strin
 	return id
 }
 
-func (a *API) deviceSecret(v *command.Reading, id string) (string, error) {
+func (a *API) deviceSecret(v *command.ReadView, id string) (string, error) {
 	secret, err := a.keyring.Derive(v, rememberedDevices, "acquired remembered device v1 "+id, sha256.Size)
 	return base64.RawURLEncoding.EncodeToString(secret), err
 }
@@ -275,7 +275,7 @@ func loginLifetime(seconds int64) (time.Duration, error) {
 
 // takeCode uses up a TOTP code or a recovery code, if the principal has two-factor login. It returns the id of the
 // newly remembered device, if the request asks for one, or the reason why the code is refused.
-func (a *API) takeCode(ctx context.Context, v *command.Reading, of identity.Password, req *pb.LoginPasswordRequest) (device, failure string, err error) {
+func (a *API) takeCode(ctx context.Context, v *command.ReadView, of identity.Password, req *pb.LoginPasswordRequest) (device, failure string, err error) {
 	take := &statev1.TakeCodeRequest{Principal: string(of.Principal), Id: of.Codes, Label: req.Remember}
 	if req.Remember != "" {
 		take.Device = token.NewID()
@@ -326,7 +326,7 @@ func (a *API) SetPassword(ctx context.Context, req *pb.SetPasswordRequest) (*pb.
 	}
 	defer v.Close()
 	// A revoked credential must not be able to try passwords.
-	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
+	if err := identity.CheckCredential(v, &v.Caller, v.Time); err != nil {
 		return nil, err
 	}
 	key, err := a.passwordKey(v)
@@ -367,7 +367,7 @@ func (a *API) SetPassword(ctx context.Context, req *pb.SetPasswordRequest) (*pb.
 }
 
 // verifyCurrentPassword checks the caller's own password. A wrong one counts as a failed login.
-func (a *API) verifyCurrentPassword(ctx context.Context, v *command.Reading, current string) error {
+func (a *API) verifyCurrentPassword(ctx context.Context, v *command.ReadView, current string) error {
 	// The caller is logged in, so it counts as a remembered device: other people's failed logins must not keep it
 	// from changing its password.
 	attempt := loginAttempt{principal: v.Caller.Principal, source: call.Source(ctx), remembered: true}
@@ -400,7 +400,7 @@ func (a *API) NewCodes(ctx context.Context, _ *pb.NewCodesRequest) (*pb.NewCodes
 	return a.newCodes(v, caller.Principal)
 }
 
-func (a *API) newCodes(v *command.Reading, p path.Path) (*pb.NewCodesResponse, error) {
+func (a *API) newCodes(v *command.ReadView, p path.Path) (*pb.NewCodesResponse, error) {
 	id := token.NewID()
 	secret, _, err := a.totpSecrets(v, id)
 	if err != nil {

@@ -22,7 +22,7 @@ func (a *API) RenewCertificate(ctx context.Context, _ *pb.RenewCertificateReques
 		return nil, err
 	}
 	defer v.Close()
-	if err := identity.Standing(v, &c.Caller, v.Time); err != nil {
+	if err := identity.CheckCredential(v, &c.Caller, v.Time); err != nil {
 		return nil, err
 	}
 	if certificate == nil || c.Node != "" {

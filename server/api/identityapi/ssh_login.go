@@ -141,7 +141,7 @@ func (a *API) loginByKey(ctx context.Context, principal string, key ssh.PublicKe
 
 // knownKey reports whether the key is one of the principal's, and the log time at which it expires; 0 is never. For a
 // full path, the check takes as long for an unknown principal as for a principal without keys.
-func knownKey(v *command.Reading, principal string, key ssh.PublicKey) (p path.Path, expires int64, known bool) {
+func knownKey(v *command.ReadView, principal string, key ssh.PublicKey) (p path.Path, expires int64, known bool) {
 	p, err := principalOfLogin(v, principal)
 	if err != nil {
 		return "", 0, false

@@ -87,7 +87,7 @@ func (l *workerWaitList) watch(a *API, changes *rpc.Subscription) {
 			return
 		}
 		began, took := time.Now(), time.Duration(0)
-		changes.Read(func(v *command.Reading) {
+		changes.Read(func(v *command.ReadView) {
 			l.wakeAfterRestore(v)
 			if !job.Calm(v) {
 				l.look(v, began)
@@ -107,7 +107,7 @@ func (l *workerWaitList) watch(a *API, changes *rpc.Subscription) {
 
 // wakeAfterRestore ends the waits that began before the latest restore. The workers then call Wait again, which tells
 // a worker if the restored state does not know it.
-func (l *workerWaitList) wakeAfterRestore(v *command.Reading) {
+func (l *workerWaitList) wakeAfterRestore(v *command.ReadView) {
 	last, ok := system.LastRestore(v)
 	if !ok {
 		return
@@ -154,7 +154,7 @@ func (l *workerWaitList) renew(a *API) {
 }
 
 // look wakes the workers that have a job to take or stop.
-func (l *workerWaitList) look(v *command.Reading, now time.Time) {
+func (l *workerWaitList) look(v *command.ReadView, now time.Time) {
 	var all []job.Guest
 	for worker, g := range l.called {
 		if !g.givenUp.After(now) {

@@ -38,7 +38,7 @@ type messageError struct {
 	permanent bool
 }
 
-func (a *api) newSender(v *command.Reading, d *notify.Destination) (sender, error) {
+func (a *api) newSender(v *command.ReadView, d *notify.Destination) (sender, error) {
 	if d.Name != notify.Mail {
 		secret, err := a.webhookSecret(v, d)
 		if err != nil {
@@ -71,7 +71,7 @@ func (a *api) dispatch(ctx context.Context) {
 }
 
 // logTime returns the timestamp that a log entry would get now.
-func (a *api) logTime(v *command.Reading) int64 {
+func (a *api) logTime(v *command.ReadView) int64 {
 	return max(v.Time, a.server.Clock().Logged(time.Now()).UnixNano())
 }
 

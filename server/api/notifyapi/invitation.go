@@ -15,7 +15,7 @@ import (
 
 // addInvitation adds the mail of an invitation to a batch, or reports the message as done if the invitation is no
 // longer valid. The secret code appears only in this mail. The queue and webhooks have only the invitation's id.
-func (a *api) addInvitation(v *command.Reading, m *notify.Message, batch []*outgoing, report *statev1.RecordDeliveriesRequest) ([]*outgoing, error) {
+func (a *api) addInvitation(v *command.ReadView, m *notify.Message, batch []*outgoing, report *statev1.RecordDeliveriesRequest) ([]*outgoing, error) {
 	id := m.Detail("invitation")
 	res, err := project.ShowInvitation.Ask(v, &statev1.InvitationId{Id: id})
 	if err != nil {

@@ -28,7 +28,7 @@ const (
 type letter struct {
 	*outgoing
 	// view is the state as the recipient sees it.
-	view *command.Reading
+	view *command.ReadView
 }
 
 // say adds a paragraph. It removes line breaks, so that a name or title cannot inject another paragraph.

@@ -118,7 +118,7 @@ func (a *api) PutWebhook(ctx context.Context, req *pb.PutWebhookRequest) (*pb.Pu
 	return &pb.PutWebhookResponse{Index: res.Index, Secret: "whsec_" + base64.StdEncoding.EncodeToString(secret)}, err
 }
 
-func (a *api) webhookSecret(v *command.Reading, d *notify.Destination) ([]byte, error) {
+func (a *api) webhookSecret(v *command.ReadView, d *notify.Destination) ([]byte, error) {
 	return a.keyring.Derive(v, webhookSecrets, fmt.Sprintf("acquired webhook v1 %s %d", d.Name, d.SecretID), 32)
 }
 

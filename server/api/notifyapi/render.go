@@ -51,7 +51,7 @@ type outgoing struct {
 
 // render prepares a message with only the information that its recipient may see now. It returns false if the message
 // must not be sent. Webhooks see everything that operators see.
-func (a *api) render(v *command.Reading, d *notify.Destination, m *notify.Message) (*outgoing, bool) {
+func (a *api) render(v *command.ReadView, d *notify.Destination, m *notify.Message) (*outgoing, bool) {
 	var parts []*outgoing
 	for _, part := range m.Parts(v) {
 		if out, ok := renderEvent(v, d, &part); ok {
@@ -99,7 +99,7 @@ func linkTo(console string, e *notify.Event) string {
 }
 
 // renderEvent prepares one event of a message. It returns false if the event must not be sent.
-func renderEvent(v *command.Reading, d *notify.Destination, m *notify.Message) (*outgoing, bool) {
+func renderEvent(v *command.ReadView, d *notify.Destination, m *notify.Message) (*outgoing, bool) {
 	out := &outgoing{id: m.ID, time: time.Unix(0, m.Time).UTC(), event: m.Event, result: m.Result(statev1.Delivery_DEFERRED)}
 	reader, isMail := *v, d.Name == notify.Mail
 	reader.Caller = command.Caller{Operator: true}
@@ -131,7 +131,7 @@ func renderEvent(v *command.Reading, d *notify.Destination, m *notify.Message) (
 
 // recipients returns the principals who have an e-mail address and could decide a request, or confirm
 // a connector's changes.
-func (a *api) recipients(v *command.Reading, m *notify.Message) (found []string) {
+func (a *api) recipients(v *command.ReadView, m *notify.Message) (found []string) {
 	withAddress := func(yield func(path.Path) bool) {
 		for _, top := range []path.Path{tree.Users, tree.Workloads} {
 			for n := range tree.Descendants(v, top, "") {

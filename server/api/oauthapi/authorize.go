@@ -74,7 +74,7 @@ type authorization struct {
 // Authorize handles an authorization request from a browser that has the console's credential, or
 // none. It returns an error only if that must be shown to the user instead of sent to the client.
 func (p *Provider) Authorize(ctx context.Context, query url.Values, credential string, answer Answer) (step Step, err error) {
-	err = p.read(ctx, func(v *command.Reading, now int64) error {
+	err = p.read(ctx, func(v *command.ReadView, now int64) error {
 		a := authorization{query: query}
 		var ok bool
 		if a.client, ok = activeClient(v, query.Get("client_id")); !ok || len(query["client_id"]) > 1 {
@@ -135,10 +135,10 @@ func (a *authorization) parse() (err error) {
 }
 
 // decide sends the user to log in or to consent if necessary, and otherwise issues an authorization code.
-func (p *Provider) decide(v *command.Reading, now int64, a *authorization, credential string, answer Answer) (Step, error) {
+func (p *Provider) decide(v *command.ReadView, now int64, a *authorization, credential string, answer Answer) (Step, error) {
 	user, ok := p.user(v, now, credential)
 	silent, api := slices.Contains(a.prompt, "none"), identity.CallsAPI(a.scopes)
-	consented := a.client.Trusted || a.client.HasConsent(v, user.Born, a.scopes)
+	consented := a.client.Trusted || a.client.HasConsent(v, user.NodeID, a.scopes)
 	ask := !consented || slices.Contains(a.prompt, "consent")
 	stale, unmet := a.needsLogin(&user, now)
 	// The first consent to API access requires a recent login, so that an unattended browser is not enough to hand
@@ -174,23 +174,23 @@ func (p *Provider) decide(v *command.Reading, now int64, a *authorization, crede
 }
 
 // user returns who is logged in with the credential. A client's access token is not a login.
-func (p *Provider) user(v *command.Reading, now int64, credential string) (command.Caller, bool) {
+func (p *Provider) user(v *command.ReadView, now int64, credential string) (command.Caller, bool) {
 	claims, err := p.authn.VerifyCredential(v, credential)
 	if err != nil || claims.Delegated || claims.Method == command.ByOAuth {
 		return command.Caller{}, false
 	}
 	user, err := authn.CallerOfClaims(claims)
-	if err != nil || identity.Standing(v, &user, now) != nil {
+	if err != nil || identity.CheckCredential(v, &user, now) != nil {
 		return command.Caller{}, false
 	}
 	return user, true
 }
 
 // grant returns the request that stores the client's authorization once the code is redeemed.
-func (a *authorization) grant(v *command.Reading, now int64, user *command.Caller) *statev1.StartGrantRequest {
+func (a *authorization) grant(v *command.ReadView, now int64, user *command.Caller) *statev1.StartGrantRequest {
 	g := newGrant(token.NewID(), &a.client, a.scopes)
-	g.Principal, g.Born, g.Epoch = string(user.Principal), user.Born, user.Epoch
-	g.AuthenticatedUnixNanos, g.LoginSession, g.Revocations = authn.LoginTime(user.Origin, user.Issued), user.Session, a.client.Revocations(v, user.Born)
+	g.Principal, g.Born, g.Epoch = string(user.Principal), user.NodeID, user.Epoch
+	g.AuthenticatedUnixNanos, g.LoginSession, g.Revocations = authn.LoginTime(user.Origin, user.Issued), user.Session, a.client.Revocations(v, user.NodeID)
 	g.ExpiresUnixNanos = min(now+int64(codeLifetime+tokenLifetime), user.Expires)
 	// Actors are principals who vouched for this login. A grant cannot track their revocation, so it stays
 	// short-lived.
@@ -205,7 +205,7 @@ func (a *authorization) grant(v *command.Reading, now int64, user *command.Calle
 }
 
 // capOfflineAccess shortens an expiry to the key lifetime of the user's identity sources.
-func capOfflineAccess(v *command.Reading, now int64, user path.Path, expires int64) int64 {
+func capOfflineAccess(v *command.ReadView, now int64, user path.Path, expires int64) int64 {
 	if lifetime := command.FindLoginPolicy(v, v.Hooks, user).KeyLifetime; lifetime != 0 {
 		return min(expires, now+lifetime)
 	}
@@ -213,7 +213,7 @@ func capOfflineAccess(v *command.Reading, now int64, user path.Path, expires int
 }
 
 func newGrant(id string, c *identity.Client, scopes []string) *statev1.StartGrantRequest {
-	return &statev1.StartGrantRequest{Id: id, ClientBorn: c.Workload.Born, ClientGeneration: c.Generation, Scopes: scopes}
+	return &statev1.StartGrantRequest{Id: id, ClientBorn: c.Workload.NodeID, ClientGeneration: c.Generation, Scopes: scopes}
 }
 
 // respond sends the browser back to the client.

@@ -97,14 +97,14 @@ func withoutLoopbackPort(address string) string {
 	return address
 }
 
-// clientSecret derives a client's secret from its unique id (Born) and its generation.
-func (p *Provider) clientSecret(v *command.Reading, c *identity.Client) (string, error) {
-	secret, err := p.keyring.Derive(v, clientSecrets, fmt.Sprintf("acquired client secret v1 %d %d", c.Workload.Born, c.Generation), 32)
+// clientSecret derives a client's secret from its unique id (NodeID) and its generation.
+func (p *Provider) clientSecret(v *command.ReadView, c *identity.Client) (string, error) {
+	secret, err := p.keyring.Derive(v, clientSecrets, fmt.Sprintf("acquired client secret v1 %d %d", c.Workload.NodeID, c.Generation), 32)
 	return hex.EncodeToString(secret), err
 }
 
 // activeClient returns the client with exactly that id, unless it is disabled or revoked.
-func activeClient(v *command.Reading, id string) (identity.Client, bool) {
+func activeClient(v *command.ReadView, id string) (identity.Client, bool) {
 	c, ok := identity.RegisteredClient(v, id)
 	return c, ok && string(c.Workload.Path) == id && c.IsActive(v)
 }
@@ -127,7 +127,7 @@ func (p *Provider) authenticateClient(r *http.Request) (c identity.Client, err e
 		id = cmp.Or(id, issuer)
 	}
 	authenticated := false
-	err = p.read(r.Context(), func(v *command.Reading, _ int64) error {
+	err = p.read(r.Context(), func(v *command.ReadView, _ int64) error {
 		var ok bool
 		if c, ok = activeClient(v, id); !ok || !c.HasSecret() {
 			authenticated = ok && c.Public && secret+assertion == ""

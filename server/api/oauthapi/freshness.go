@@ -39,7 +39,7 @@ func parseMaxAge(text string) (seconds int64, ok bool) {
 // returns an error if the user has just logged in for this request and still does not satisfy the client.
 func (a *authorization) needsLogin(user *command.Caller, now int64) (bool, error) {
 	authenticated := authn.LoginTime(user.Origin, user.Issued) / 1e9
-	otherUser := a.hintedSubject != "" && a.hintedSubject != subjectOf(user.Born)
+	otherUser := a.hintedSubject != "" && a.hintedSubject != subjectOf(user.NodeID)
 	maxAge, hasMaxAge := parseMaxAge(a.query.Get("max_age"))
 	// On the first visit, the request still has the client's own max_age and prompt.
 	if hasMaxAge && (authenticated == 0 || authenticated < now/1e9-maxAge) || len(loginPrompts(a.query.Get("prompt"))) > 0 {

@@ -20,7 +20,7 @@ type hint struct {
 
 // verifyHint parses a hint, and reports whether it can be an ID token of this provider. Expired tokens are accepted.
 // So are tokens with an unknown key, which are marked unverified.
-func (p *Provider) verifyHint(v *command.Reading, now int64, text string) (h hint, ok bool) {
+func (p *Provider) verifyHint(v *command.ReadView, now int64, text string) (h hint, ok bool) {
 	signed, err := jose.ParseSignedCompact(text, []jose.SignatureAlgorithm{jose.RS256})
 	if err != nil {
 		return h, false
@@ -43,7 +43,7 @@ func (p *Provider) verifyHint(v *command.Reading, now int64, text string) (h hin
 }
 
 // readHint notes which user the client expects, if it says so.
-func (p *Provider) readHint(v *command.Reading, now int64, a *authorization) error {
+func (p *Provider) readHint(v *command.ReadView, now int64, a *authorization) error {
 	text := a.query.Get("id_token_hint")
 	if text == "" {
 		return nil

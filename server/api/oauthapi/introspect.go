@@ -19,7 +19,7 @@ type presented struct {
 }
 
 // resolve reports whether the text is an unexpired access or refresh token of an active grant.
-func (p *Provider) resolve(v *command.Reading, now int64, text string) (t presented, ok bool) {
+func (p *Provider) resolve(v *command.ReadView, now int64, text string) (t presented, ok bool) {
 	t.GrantToken = &statev1.GrantToken{}
 	// A token that is neither a sealed refresh token nor a sealed access token may be a credential for the API.
 	if t.isRefresh = p.open(v, kindRefresh, text, t.GrantToken); !t.isRefresh && !p.open(v, kindAccess, text, t.GrantToken) {
@@ -42,7 +42,7 @@ func (p *Provider) userinfo(r *http.Request) (claims object, err error) {
 	if !strings.EqualFold(scheme, "Bearer") {
 		text = r.PostFormValue("access_token")
 	}
-	err = p.read(r.Context(), func(v *command.Reading, now int64) error {
+	err = p.read(r.Context(), func(v *command.ReadView, now int64) error {
 		t, ok := p.resolve(v, now, text)
 		switch {
 		case !ok || t.isRefresh:
@@ -61,11 +61,11 @@ func (p *Provider) introspect(r *clientRequest) (response object, err error) {
 	if r.client.Public {
 		return nil, refuse("invalid_client", "a public client cannot introspect tokens")
 	}
-	err = p.read(r.ctx, func(v *command.Reading, now int64) error {
+	err = p.read(r.ctx, func(v *command.ReadView, now int64) error {
 		t, ok := p.resolve(v, now, r.form.Get("token"))
-		// The token is also inactive if it belongs to another client (Born identifies a client), or if it is a
+		// The token is also inactive if it belongs to another client (NodeID identifies a client), or if it is a
 		// refresh token that a later refresh has replaced.
-		if !ok || t.client.Workload.Born != r.client.Workload.Born || t.isRefresh && t.Refreshes != t.grant.Refreshes {
+		if !ok || t.client.Workload.NodeID != r.client.Workload.NodeID || t.isRefresh && t.Refreshes != t.grant.Refreshes {
 			response = object{"active": false}
 			return r.require("token")
 		}
@@ -83,12 +83,12 @@ func (p *Provider) introspect(r *clientRequest) (response object, err error) {
 // revoke ends the grant of one of the client's tokens. It succeeds for any other token too, without effect.
 func (p *Provider) revoke(r *clientRequest) (object, error) {
 	var t presented
-	err := p.read(r.ctx, func(v *command.Reading, now int64) error {
+	err := p.read(r.ctx, func(v *command.ReadView, now int64) error {
 		// A grant that is only suspended, because its user is disabled, must be revoked too.
 		t, _ = p.resolve(v, now, r.form.Get("token"))
 		return r.require("token")
 	})
-	if err == nil && t.client.Workload.Born == r.client.Workload.Born {
+	if err == nil && t.client.Workload.NodeID == r.client.Workload.NodeID {
 		err = p.server.ForwardSystem(r.ctx, identity.EndGrant.Name, &statev1.EndGrantRequest{Id: t.Grant, Reason: "revoked by the client"})
 	}
 	return object{}, err

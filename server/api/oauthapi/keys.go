@@ -52,7 +52,7 @@ type keySet struct {
 // currentKeys returns the ID token keys, after creating any that are missing. No keys are created while the cluster
 // has no clients.
 func (p *Provider) currentKeys(ctx context.Context) (set keySet, err error) {
-	load := func(v *command.Reading, now int64) (err error) {
+	load := func(v *command.ReadView, now int64) (err error) {
 		p.keys.mu.Lock()
 		defer p.keys.mu.Unlock()
 		set, err = p.openKeys(v, now)
@@ -70,7 +70,7 @@ func (p *Provider) currentKeys(ctx context.Context) (set keySet, err error) {
 	return set, err
 }
 
-func (p *Provider) openKeys(v *command.Reading, now int64) (keySet, error) {
+func (p *Provider) openKeys(v *command.ReadView, now int64) (keySet, error) {
 	set, opened := keySet{public: []jose.JSONWebKey{}}, make(map[string]*jose.JSONWebKey)
 	signer, _ := identity.Signer(v, now)
 	for _, k := range identity.Keys(v) {
@@ -101,7 +101,7 @@ func (p *Provider) openKeys(v *command.Reading, now int64) (keySet, error) {
 	return set, nil
 }
 
-func (p *Provider) openKey(v *command.Reading, sealed []byte) (*jose.JSONWebKey, error) {
+func (p *Provider) openKey(v *command.ReadView, sealed []byte) (*jose.JSONWebKey, error) {
 	der, err := p.keyring.OpenCredential(v, idTokenSigners, keyOwner, sealed)
 	if err != nil {
 		return nil, err
@@ -121,7 +121,7 @@ func (p *Provider) createKey(ctx context.Context, signingKey string) error {
 	p.keys.creating.Lock()
 	defer p.keys.creating.Unlock()
 	var req *statev1.PutIDTokenKeyRequest
-	err := p.read(ctx, func(v *command.Reading, _ int64) error {
+	err := p.read(ctx, func(v *command.ReadView, _ int64) error {
 		if _, exists := identity.IDTokenKey(v, signingKey); exists {
 			return nil
 		}

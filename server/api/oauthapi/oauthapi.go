@@ -113,7 +113,7 @@ func (p *Provider) discovery(*http.Request) (object, error) {
 }
 
 // read calls do with a view that includes every acknowledged write, and with the current log time.
-func (p *Provider) read(ctx context.Context, do func(v *command.Reading, now int64) error) error {
+func (p *Provider) read(ctx context.Context, do func(v *command.ReadView, now int64) error) error {
 	v, err := p.server.LatestView(ctx, command.Caller{})
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ const (
 )
 
 // seal encrypts a message for a client. The same message gives the same text.
-func (p *Provider) seal(v *command.Reading, kind string, m proto.Message) (string, error) {
+func (p *Provider) seal(v *command.ReadView, kind string, m proto.Message) (string, error) {
 	plain, err := proto.MarshalOptions{Deterministic: true}.Marshal(m)
 	if err != nil {
 		return "", err
@@ -142,7 +142,7 @@ func (p *Provider) seal(v *command.Reading, kind string, m proto.Message) (strin
 }
 
 // open reports whether the text was sealed as that kind, and fills the message if so.
-func (p *Provider) open(v *command.Reading, kind, text string, m proto.Message) bool {
+func (p *Provider) open(v *command.ReadView, kind, text string, m proto.Message) bool {
 	encoded, ok := strings.CutPrefix(text, kind)
 	sealed, err := base64.RawURLEncoding.Strict().DecodeString(encoded)
 	if !ok || err != nil {

@@ -63,7 +63,7 @@ func parseOwnScopes(text string) ([]string, error) {
 }
 
 // checkFormatAllows refuses scopes whose token some nodes of the cluster might not accept.
-func checkFormatAllows(v *command.Reading, asked []string) error {
+func checkFormatAllows(v *command.ReadView, asked []string) error {
 	if slices.Contains(asked, scopeGateway) && system.CurrentFormat(v) < gatewayFormat {
 		return refuse("invalid_scope", "the scope acquired.gateway requires format 10: an operator must run cluster upgrade")
 	}
@@ -85,13 +85,13 @@ func narrowScopes(c *identity.Client, granted []string, text string) ([]string, 
 	return asked, err
 }
 
-// subjectOf returns a principal's sub claim, given its unique id (Born). Unlike a path, that id survives renames and
+// subjectOf returns a principal's sub claim, given its unique id (NodeID). Unlike a path, that id survives renames and
 // is never reused.
-func subjectOf(born uint64) string { return strconv.FormatUint(born, 10) }
+func subjectOf(nodeID uint64) string { return strconv.FormatUint(nodeID, 10) }
 
 // userClaims returns the current claims about the grant's principal, limited to the grant's scopes.
-func userClaims(v *command.Reading, now int64, g *identity.Grant, c *identity.Client) object {
-	claims := object{"sub": subjectOf(g.Principal.Born), "preferred_username": g.Principal.Path}
+func userClaims(v *command.ReadView, now int64, g *identity.Grant, c *identity.Client) object {
+	claims := object{"sub": subjectOf(g.Principal.NodeID), "preferred_username": g.Principal.Path}
 	if g.UserName != "" {
 		claims["username"] = g.UserName
 	}
@@ -112,7 +112,7 @@ func userClaims(v *command.Reading, now int64, g *identity.Grant, c *identity.Cl
 }
 
 // reportedRoles returns the principal's roles that the grant shows to its client.
-func reportedRoles(v *command.Reading, now int64, g *identity.Grant, c *identity.Client) []path.Path {
+func reportedRoles(v *command.ReadView, now int64, g *identity.Grant, c *identity.Client) []path.Path {
 	if !slices.Contains(g.Scopes, scopeGroups) {
 		return nil
 	}
@@ -122,7 +122,7 @@ func reportedRoles(v *command.Reading, now int64, g *identity.Grant, c *identity
 
 // claimsValidUntil returns the earliest of limit and the expiries of the principal's account and of the roles and
 // memberships in userClaims.
-func claimsValidUntil(v *command.Reading, now int64, g *identity.Grant, c *identity.Client, limit int64) int64 {
+func claimsValidUntil(v *command.ReadView, now int64, g *identity.Grant, c *identity.Client, limit int64) int64 {
 	user, roles := &command.Caller{Principal: g.Principal.Path}, reportedRoles(v, now, g, c)
 	limit = acl.HeldUntil(v, user, roles, now, limit)
 	return acl.MemberUntil(v, user, roles, nil, limit)

@@ -29,7 +29,7 @@ func TestApplicationsGetNoUnverifiedAddress(t *testing.T) {
 			Source: "sso", Version: version, Id: fmt.Sprint(i), ExpiresUnixNanos: m.Position().Time + 60*calendar.Second,
 			User: &statev1.SourceUser{Id: "https://sso 1", Name: "rosa", Email: "boss@example.org", UnverifiedEmail: !verified},
 		})
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			_, got := userClaims(v, v.Time, grant, &identity.Client{})["email"]
 			if got != verified {
 				t.Errorf("login %d: the claims have an address: got %t, want %t", i, got, verified)
@@ -43,7 +43,7 @@ func TestTheGatewayScopeWaitsForFormat10(t *testing.T) {
 	m := fsmtest.New(t)
 	for _, format := range []uint32{9, 10} {
 		fsmtest.Must(m.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: format})
-		m.View(func(v *command.Reading) {
+		m.View(func(v *command.ReadView) {
 			if err := checkFormatAllows(v, []string{identity.ScopeAPI}); err != nil {
 				t.Errorf("format %d: %v", format, err)
 			}

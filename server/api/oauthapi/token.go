@@ -21,7 +21,7 @@ import (
 )
 
 // This file implements the OAuth token endpoint. A grant is the stored record of what a client may do for a user, and
-// every token refers to one. Born is the unique id of a principal or client. Unlike a path, it is never reused.
+// every token refers to one. NodeID is the unique id of a principal or client. Unlike a path, it is never reused.
 
 // token is the token endpoint.
 func (p *Provider) token(r *clientRequest) (object, error) {
@@ -63,11 +63,11 @@ type issuance struct {
 
 func (p *Provider) redeemCode(r *clientRequest) (issuance, error) {
 	code := &statev1.AuthorizationCode{}
-	err := p.read(r.ctx, func(v *command.Reading, now int64) error {
+	err := p.read(r.ctx, func(v *command.ReadView, now int64) error {
 		switch {
 		case r.form.Get("code") == "":
 			return r.require("code")
-		case !p.open(v, kindCode, r.form.Get("code"), code) || code.Grant.ClientBorn != r.client.Workload.Born:
+		case !p.open(v, kindCode, r.form.Get("code"), code) || code.Grant.ClientBorn != r.client.Workload.NodeID:
 			return refuse("invalid_grant", "the code was not issued to this client")
 		case code.ExpiresUnixNanos <= now:
 			return refuse("invalid_grant", "the code has expired")
@@ -109,7 +109,7 @@ func (p *Provider) endReused(ctx context.Context, grant string, refusal error) e
 func (p *Provider) refresh(r *clientRequest) (issuance, error) {
 	t := &statev1.GrantToken{}
 	var narrowed []string
-	err := p.read(r.ctx, func(v *command.Reading, now int64) error {
+	err := p.read(r.ctx, func(v *command.ReadView, now int64) error {
 		if !p.open(v, kindRefresh, r.form.Get("refresh_token"), t) {
 			return cmp.Or(r.require("refresh_token"), refuse("invalid_grant", "the refresh token was not issued to this client"))
 		}
@@ -117,7 +117,7 @@ func (p *Provider) refresh(r *clientRequest) (issuance, error) {
 		switch {
 		case err != nil:
 			return err
-		case c.Workload.Born != r.client.Workload.Born:
+		case c.Workload.NodeID != r.client.Workload.NodeID:
 			return refuse("invalid_grant", "the refresh token was not issued to this client")
 		}
 		narrowed, err = narrowScopes(&c, g.Scopes, r.form.Get("scope"))
@@ -143,9 +143,9 @@ func (p *Provider) clientCredentials(r *clientRequest) (issuance, error) {
 		return issuance{}, err
 	}
 	g := newGrant(token.NewID(), &r.client, asked)
-	err = p.read(r.ctx, func(v *command.Reading, now int64) error {
+	err = p.read(r.ctx, func(v *command.ReadView, now int64) error {
 		workload := r.client.Workload
-		g.Principal, g.Born, g.Epoch = string(workload.Path), workload.Born, identity.CredentialEpoch(v, workload.Path, workload.Born)
+		g.Principal, g.Born, g.Epoch = string(workload.Path), workload.NodeID, identity.CredentialEpoch(v, workload.Path, workload.NodeID)
 		g.AuthenticatedUnixNanos, g.ExpiresUnixNanos = now, now+int64(tokenLifetime)
 		return checkFormatAllows(v, asked)
 	})
@@ -158,7 +158,7 @@ func (p *Provider) clientCredentials(r *clientRequest) (issuance, error) {
 // issue returns the tokens of a grant, with the claims of the current state.
 func (p *Provider) issue(ctx context.Context, i issuance, key *jose.JSONWebKey) (response object, err error) {
 	var idClaims object
-	err = p.read(ctx, func(v *command.Reading, now int64) error {
+	err = p.read(ctx, func(v *command.ReadView, now int64) error {
 		g, c, err := identity.ActiveGrant(v, i.grant, now)
 		if err != nil {
 			return err
@@ -196,7 +196,7 @@ func (p *Provider) issue(ctx context.Context, i issuance, key *jose.JSONWebKey) 
 
 // accessToken returns a credential for the cluster's API if the grant has an API scope. Otherwise it returns an
 // opaque token that only the OAuth endpoints accept.
-func (p *Provider) accessToken(ctx context.Context, v *command.Reading, g *identity.Grant, expires int64) (string, error) {
+func (p *Provider) accessToken(ctx context.Context, v *command.ReadView, g *identity.Grant, expires int64) (string, error) {
 	if !identity.CallsAPI(g.Scopes) {
 		return p.seal(v, kindAccess, &statev1.GrantToken{Grant: g.ID, ExpiresUnixNanos: expires, Scopes: g.Scopes})
 	}

@@ -45,7 +45,7 @@ func New(cluster string, consoleURL func() string, server *rpc.Server, keyring *
 }
 
 // estateIssuer returns the cluster-wide root CA (the "estate"), which signs the CAs of the projects.
-func (a *API) estateIssuer(v *command.Reading) (*pki.Issuer, error) {
+func (a *API) estateIssuer(v *command.ReadView) (*pki.Issuer, error) {
 	secret, err := a.keyring.Derive(v, certificates, "acquired estate v1", pki.IssuerSecret)
 	if err != nil {
 		return nil, err
@@ -53,13 +53,13 @@ func (a *API) estateIssuer(v *command.Reading) (*pki.Issuer, error) {
 	return pki.NewIssuer("acquired estate "+a.cluster, secret, nil)
 }
 
-// issuerOf returns the CA of a project. Its key derives from the cluster's seed and the project's unique id (Born).
-func (a *API) issuerOf(v *command.Reading, of project.Authority) (*pki.Issuer, error) {
+// issuerOf returns the CA of a project. Its key derives from the cluster's seed and the project's unique id (NodeID).
+func (a *API) issuerOf(v *command.ReadView, of project.Authority) (*pki.Issuer, error) {
 	estate, err := a.estateIssuer(v)
 	if err != nil {
 		return nil, err
 	}
-	secret, err := a.keyring.Derive(v, certificates, fmt.Sprintf("acquired project v1 %s %d %d", of.Path, of.Born, of.Created), pki.IssuerSecret)
+	secret, err := a.keyring.Derive(v, certificates, fmt.Sprintf("acquired project v1 %s %d %d", of.Path, of.NodeID, of.Created), pki.IssuerSecret)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (a *API) IssueCertificate(ctx context.Context, req *pb.IssueCertificateRequ
 	defer v.Close()
 	recorded, ok := project.CertificateNamed(v, made.Serial)
 	of, err := project.AuthorityOf(v, req.Project)
-	if !ok || err != nil || of.Born != recorded.Project {
+	if !ok || err != nil || of.NodeID != recorded.Project {
 		return nil, fault.Conflict.New("certificate %s has already been revoked", made.Serial)
 	}
 	issuer, err := a.issuerOf(v, of)
@@ -114,7 +114,7 @@ func (a *API) IssueCertificate(ctx context.Context, req *pb.IssueCertificateRequ
 const publishTimeout = 5 * time.Second
 
 // publication encodes a document about an authority.
-type publication func(*command.Reading, *pki.Issuer, project.Authority) ([]byte, error)
+type publication func(*command.ReadView, *pki.Issuer, project.Authority) ([]byte, error)
 
 // publicationHandler serves a document about the authority of the project in the URL, or about the estate's
 // if the URL names no project.
@@ -164,11 +164,11 @@ func (a *API) publish(ctx context.Context, name string, encode publication) ([]b
 	return encode(v, issuer, of)
 }
 
-func authorities(_ *command.Reading, issuer *pki.Issuer, _ project.Authority) ([]byte, error) {
+func authorities(_ *command.ReadView, issuer *pki.Issuer, _ project.Authority) ([]byte, error) {
 	return issuer.TrustAnchorPEM()
 }
 
-func (a *API) revocationList(v *command.Reading, issuer *pki.Issuer, of project.Authority) ([]byte, error) {
+func (a *API) revocationList(v *command.ReadView, issuer *pki.Issuer, of project.Authority) ([]byte, error) {
 	var revoked []pki.Revoked
 	for serial, at := range project.Revoked(v, of) {
 		revoked = append(revoked, pki.Revoked{Serial: serial, At: time.Unix(0, at)})

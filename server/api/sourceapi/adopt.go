@@ -23,7 +23,7 @@ const (
 )
 
 // parseAdopt returns the projects, roles and users whose grants a sync is asked to adopt.
-func parseAdopt(v *command.Reading, names []string) (map[path.Path]bool, error) {
+func parseAdopt(v *command.ReadView, names []string) (map[path.Path]bool, error) {
 	if len(names) > maxAdoptPaths {
 		return nil, fault.Invalid.New("too many paths for --adopt: %d given, and the limit is %d", len(names), maxAdoptPaths)
 	}

@@ -41,7 +41,7 @@ func (c centre) addToOptics(name string, imported bool) {
 }
 
 func (c centre) isInOptics(name string) (found bool) {
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		found = slices.Contains(project.ProjectsOf(v, path.Path("/user/uni/"+name)), optics)
 	})
 	return found

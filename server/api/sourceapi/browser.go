@@ -175,11 +175,11 @@ func (a *API) accept(ctx context.Context, s loaded, state loginState, user idp.U
 }
 
 // identify returns bytes that change when the principal is revoked, renamed or replaced: 8 bytes for its unique id
-// (Born), 8 bytes for its credential epoch, and then its path.
-func identify(v *command.Reading, p path.Path) []byte {
+// (NodeID), 8 bytes for its credential epoch, and then its path.
+func identify(v *command.ReadView, p path.Path) []byte {
 	subject, _ := identity.SubjectOf(v, p)
-	b := binary.BigEndian.AppendUint64(nil, subject.Born)
-	return append(binary.BigEndian.AppendUint64(b, identity.CredentialEpoch(v, p, subject.Born)), p...)
+	b := binary.BigEndian.AppendUint64(nil, subject.NodeID)
+	return append(binary.BigEndian.AppendUint64(b, identity.CredentialEpoch(v, p, subject.NodeID)), p...)
 }
 
 // Redeem returns the credential of a finished login to the browser that started it.

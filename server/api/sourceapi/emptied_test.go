@@ -59,7 +59,7 @@ func (f *faculty) wantAccess(when string) {
 		if user.Locked || !slices.Contains(want, "login") {
 			want = nil
 		}
-		f.View(func(v *command.Reading) {
+		f.View(func(v *command.ReadView) {
 			principal := path.Path("/user/uni/" + user.Name)
 			if identity.Disabled(v, principal) {
 				return

@@ -47,7 +47,7 @@ func (a *API) disableIdle(ctx context.Context, name string) error {
 }
 
 // planIdle returns the principals for which DisableIfIdle changes something.
-func planIdle(v *command.Reading, s loaded, now time.Time, res *pb.SyncSourceResponse) (idle []string, err error) {
+func planIdle(v *command.ReadView, s loaded, now time.Time, res *pb.SyncSourceResponse) (idle []string, err error) {
 	if s.config.DisableAfterSeconds == 0 {
 		return nil, nil
 	}

@@ -34,7 +34,7 @@ func TestOnlyANewProviderGetsTheDefaultIdleLimit(t *testing.T) {
 		{name: "strict", kind: source.OpenID, want: 30 * day},
 	} {
 		config := &pb.SourceConfig{Name: test.name, Kind: test.kind, DisableAfterSeconds: test.given}
-		s.View(func(v *command.Reading) {
+		s.View(func(v *command.ReadView) {
 			got, err := idleLimitOf(v, &pb.PutSourceRequest{Source: config, KeepIdleUsers: test.keep})
 			if got != test.want || (err != nil) != test.isRefused {
 				t.Errorf("%+v: got %d, %v", test, got, err)

@@ -47,7 +47,7 @@ func (a *API) plan(ctx context.Context, s loaded, content directoryContent, req 
 }
 
 // planGuarded plans a sync. If some losses of access are suspicious, it plans again with those losses held back.
-func planGuarded(ctx context.Context, v *command.Reading, s loaded, content directoryContent, req *pb.SyncSourceRequest) (*syncPlan, error) {
+func planGuarded(ctx context.Context, v *command.ReadView, s loaded, content directoryContent, req *pb.SyncSourceRequest) (*syncPlan, error) {
 	p, err := planSync(ctx, v, s, content, held{})
 	if err != nil || req.Force || p.lost.isEmpty() {
 		return p, err
@@ -80,7 +80,7 @@ func planGuarded(ctx context.Context, v *command.Reading, s loaded, content dire
 }
 
 // planSync plans all changes except those in hold.
-func planSync(ctx context.Context, v *command.Reading, s loaded, content directoryContent, hold held) (*syncPlan, error) {
+func planSync(ctx context.Context, v *command.ReadView, s loaded, content directoryContent, hold held) (*syncPlan, error) {
 	planner, err := newPlanner(v, s)
 	if err != nil {
 		return nil, err

@@ -55,7 +55,7 @@ func entryIn(name string, groups ...*idp.Group) idp.User {
 func (c centre) sync(users []idp.User, groups ...*idp.Group) *pb.SyncSourceResponse {
 	c.t.Helper()
 	var plan *syncPlan
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		s, err := source.Find(v, "uni")
 		if err != nil {
 			c.t.Fatal(err)
@@ -79,7 +79,7 @@ func (c centre) want(name, want string) {
 	c.t.Helper()
 	p := path.Path("/user/uni/" + name)
 	got := []string{"enabled"}
-	c.View(func(v *command.Reading) {
+	c.View(func(v *command.ReadView) {
 		if tree.Find(v, p) == nil {
 			got[0] = "absent"
 			return

@@ -83,7 +83,7 @@ type loaded struct {
 	secret string
 }
 
-func (a *API) load(v *command.Reading, name string) (loaded, error) {
+func (a *API) load(v *command.ReadView, name string) (loaded, error) {
 	s, err := source.Find(v, name)
 	if err != nil {
 		return loaded{}, err

@@ -220,7 +220,7 @@ func (a *API) tryBrowser(r *report, s loaded, user string) {
 	}
 }
 
-func explainPrincipal(r *report, v *command.Reading, s loaded, p path.Path) {
+func explainPrincipal(r *report, v *command.ReadView, s loaded, p path.Path) {
 	_, err := path.Parse(string(p))
 	if r.failed("principal", err) {
 		return

@@ -281,7 +281,7 @@ func (u *university) accountOf(p *person, name string) idp.User {
 	return account
 }
 
-func (u *university) load(v *command.Reading, name string) loaded {
+func (u *university) load(v *command.ReadView, name string) loaded {
 	s, err := source.Find(v, name)
 	if err != nil {
 		u.t.Fatal(err)
@@ -289,7 +289,7 @@ func (u *university) load(v *command.Reading, name string) loaded {
 	return loaded{Source: s, config: s.Config(v)}
 }
 
-func (u *university) planner(v *command.Reading, name string) *planner {
+func (u *university) planner(v *command.ReadView, name string) *planner {
 	plan, err := newPlanner(v, u.load(v, name))
 	if err != nil {
 		u.t.Fatal(err)
@@ -299,32 +299,32 @@ func (u *university) planner(v *command.Reading, name string) *planner {
 
 // observe checks the principal that an account of a person has, and returns it or "".
 func (u *university) observe(p *person, sourceName, id string) (principal path.Path) {
-	var born uint64
-	u.View(func(v *command.Reading) {
+	var nodeID uint64
+	u.View(func(v *command.ReadView) {
 		if principal = u.load(v, sourceName).Principal(v, id); principal != "" {
-			born = tree.Find(v, principal).Born
+			nodeID = tree.Find(v, principal).NodeID
 		}
 	})
-	if born == 0 {
+	if nodeID == 0 {
 		return ""
 	}
 	for _, other := range u.people {
-		if other != p && other.principal == born {
+		if other != p && other.principal == nodeID {
 			u.violated("%s has entered %s, which belongs to %s", p, principal, other)
 		}
 	}
-	if p.principal != 0 && p.principal != born {
+	if p.principal != 0 && p.principal != nodeID {
 		u.violated("%s has a second principal, %s", p, principal)
 	}
-	p.principal = born
+	p.principal = nodeID
 	return principal
 }
 
 // pathOf returns the current path of a person's principal, or "".
 func (u *university) pathOf(p *person) (found path.Path) {
-	u.View(func(v *command.Reading) {
+	u.View(func(v *command.ReadView) {
 		for n := range tree.Children(v, "/user/uni", "") {
-			if n.Born == p.principal {
+			if n.NodeID == p.principal {
 				found = n.Path
 			}
 		}
@@ -333,14 +333,14 @@ func (u *university) pathOf(p *person) (found path.Path) {
 }
 
 func (u *university) disabled(p path.Path) (disabled bool) {
-	u.View(func(v *command.Reading) { disabled = identity.Disabled(v, p) })
+	u.View(func(v *command.ReadView) { disabled = identity.Disabled(v, p) })
 	return disabled
 }
 
 func (u *university) sync() {
 	u.note("sync")
 	var req *statev1.UpdateSourceUsersRequest
-	u.View(func(v *command.Reading) {
+	u.View(func(v *command.ReadView) {
 		s := u.load(v, "uni")
 		var content directoryContent
 		for _, p := range u.people {
@@ -374,7 +374,7 @@ func (u *university) sync() {
 // passwordLogin does what admitEntry does, after the directory has accepted the password.
 func (u *university) passwordLogin(p *person) (err error) {
 	var req *statev1.UpdateSourceUsersRequest
-	u.View(func(v *command.Reading) {
+	u.View(func(v *command.ReadView) {
 		plan := u.planner(v, "uni")
 		want := plan.convert(u.entryOf(p))
 		want.LoggedIn = u.format() >= linkFormat
@@ -394,7 +394,7 @@ func (u *university) passwordLogin(p *person) (err error) {
 func (u *university) providerLogin(p *person, account idp.User) (err error) {
 	u.serial++
 	req := &statev1.AcceptSourceLoginRequest{Source: "sso", Id: fmt.Sprint(u.serial), ExpiresUnixNanos: u.Position().Time + int64(300*time.Hour)}
-	u.View(func(v *command.Reading) {
+	u.View(func(v *command.ReadView) {
 		plan := u.planner(v, "sso")
 		req.Version, req.User = plan.source.Version, plan.convert(account)
 		search := plan.newEntrySearch(req.User)
@@ -491,7 +491,7 @@ func (u *university) tidyUp() {
 const linkFormat = 4
 
 func (u *university) format() (format uint32) {
-	u.View(func(v *command.Reading) { format = system.CurrentFormat(v) })
+	u.View(func(v *command.ReadView) { format = system.CurrentFormat(v) })
 	return format
 }
 

@@ -48,7 +48,7 @@ func (s providerSite) wantLogin(account idp.User, want bool) {
 	s.t.Helper()
 	at := s.Position()
 	req := &statev1.AcceptSourceLoginRequest{Source: "sso", Id: fmt.Sprint(at.Index), ExpiresUnixNanos: at.Time + int64(time.Hour)}
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		stored := &source.All(v)[0]
 		plan, err := newPlanner(v, loaded{Source: stored, config: stored.Config(v)})
 		if err != nil {
@@ -64,7 +64,7 @@ func (s providerSite) wantLogin(account idp.User, want bool) {
 
 func (s providerSite) wantPasswords(when string, want bool) {
 	s.t.Helper()
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		got := command.FindLoginPolicy(v, v.Hooks, rosaPath).ManagedBy == ""
 		if got != want {
 			s.t.Errorf("%s: local passwords work: got %t, want %t", when, got, want)
@@ -74,7 +74,7 @@ func (s providerSite) wantPasswords(when string, want bool) {
 
 func (s providerSite) wantAddress(want string, wantUnverified bool) {
 	s.t.Helper()
-	s.View(func(v *command.Reading) {
+	s.View(func(v *command.ReadView) {
 		name, got := notify.ContactOf(v, rosaPath, v.Time)
 		_, unverified := source.UnverifiedContact(v, rosaPath, name, got)
 		if got != want || unverified != wantUnverified {

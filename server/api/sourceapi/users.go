@@ -46,7 +46,7 @@ type planner struct {
 }
 
 // newPlanner returns a planner that is valid while the view is open.
-func newPlanner(v *command.Reading, s loaded) (*planner, error) {
+func newPlanner(v *command.ReadView, s loaded) (*planner, error) {
 	p := &planner{source: s, tx: v.Trial(system.CurrentFormat(v)), targets: make(map[string][]string)}
 	p.pins = make(map[string]*statev1.SourceGroup)
 	p.doubtful = make(map[string][]string)

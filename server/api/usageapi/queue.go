@@ -36,7 +36,7 @@ type report struct {
 	received time.Time
 }
 
-// queues holds the reports by the unique id (Born) of their resource. A complete report never changes.
+// queues holds the reports by the unique id (NodeID) of their resource. A complete report never changes.
 type queues struct {
 	mu                 sync.Mutex
 	complete, arriving map[uint64]*report

@@ -69,7 +69,7 @@ func (a *API) authenticateUser(ctx context.Context, req *pb.ReserveRequest) (*st
 	return a.userIn(ctx, latest, req)
 }
 
-func (a *API) userIn(ctx context.Context, v *command.Reading, req *pb.ReserveRequest) (*statev1.Caller, error) {
+func (a *API) userIn(ctx context.Context, v *command.ReadView, req *pb.ReserveRequest) (*statev1.Caller, error) {
 	user, err := a.authn.ServiceUser(ctx, v, req.Resource, req.Authorization)
 	if err != nil {
 		return nil, err

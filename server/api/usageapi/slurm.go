@@ -35,7 +35,7 @@ func (a *API) lead() func(context.Context) {
 // reports in memory.
 func (a *API) ReportQueue(ctx context.Context, req *pb.ReportQueueRequest) (*pb.ReportQueueResponse, error) {
 	var resource, index uint64
-	check := billing.CheckQueueReport(func(born, at uint64) { resource, index = born, at })
+	check := billing.CheckQueueReport(func(nodeID, at uint64) { resource, index = nodeID, at })
 	res, err := rpc.Read(ctx, a.server, check, req)
 	if err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 )
 
 // byAccessKey returns the caller for an access key. On error, the caller still names the key's owner, for logging.
-func (a *Authenticator) byAccessKey(v *command.Reading, p proof, resource *tree.Node, shown time.Time) (caller command.Caller, newer bool, err error) {
+func (a *Authenticator) byAccessKey(v *command.ReadView, p proof, resource *tree.Node, shown time.Time) (caller command.Caller, newer bool, err error) {
 	key, newer, err := a.checkKeySecret(v, p, shown)
 	if err == nil {
 		err = key.CheckUse(v, resource)
@@ -23,7 +23,7 @@ func (a *Authenticator) byAccessKey(v *command.Reading, p proof, resource *tree.
 }
 
 // checkKeySecret returns the key that a proof names, with an error if it has expired or has another secret.
-func (a *Authenticator) checkKeySecret(v *command.Reading, p proof, shown time.Time) (key identity.AccessKey, newer bool, err error) {
+func (a *Authenticator) checkKeySecret(v *command.ReadView, p proof, shown time.Time) (key identity.AccessKey, newer bool, err error) {
 	key, known := identity.FindAccessKey(v, p.keyID)
 	if !known {
 		return key, true, errAccessKey()

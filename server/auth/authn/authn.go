@@ -97,7 +97,7 @@ func (a *Authenticator) authenticateToken(ctx context.Context, c *call.Info, hea
 		return err
 	}
 	var caller command.Caller
-	err = a.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
+	err = a.CheckWithRetry(ctx, func(v *command.ReadView) (newer bool, err error) {
 		caller, newer, err = a.verify(ctx, v, p, nil, now)
 		return newer, err
 	})
@@ -114,8 +114,8 @@ func (a *Authenticator) authenticateToken(ctx context.Context, c *call.Info, hea
 // CheckStanding returns an error if the caller's credential is no longer valid, for example because it
 // was revoked.
 func (a *Authenticator) CheckStanding(ctx context.Context, caller command.Caller) error {
-	return a.CheckWithRetry(ctx, func(v *command.Reading) (bool, error) {
-		err := identity.Standing(v, &caller, v.Time)
+	return a.CheckWithRetry(ctx, func(v *command.ReadView) (bool, error) {
+		err := identity.CheckCredential(v, &caller, v.Time)
 		return err != nil && NamesNewer(v, &caller), err
 	})
 }
@@ -125,7 +125,7 @@ func (a *Authenticator) CheckStanding(ctx context.Context, caller command.Caller
 func (a *Authenticator) StandsHere(caller *command.Caller) bool {
 	v := a.store.View(command.Caller{})
 	defer v.Close()
-	return identity.Standing(v, caller, v.Time) == nil
+	return identity.CheckCredential(v, caller, v.Time) == nil
 }
 
 // authenticateNode sets the caller of a call from another node. A forwarded call names the caller that

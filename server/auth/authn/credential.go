@@ -17,13 +17,13 @@ import (
 	"acquired/server/auth/token"
 )
 
-// This file issues and verifies tokens. A token binds its subject by Born, the unique id of the principal, and by
+// This file issues and verifies tokens. A token binds its subject by NodeID, the unique id of the principal, and by
 // Epoch, which changes when the principal is renamed or all its credentials are revoked. Its times are in log time, the
 // cluster's own clock, which can run ahead of real time.
 
-// Issue signs a credential. It fills in the claims that follow from the state: the key, the subject's Born and Epoch,
+// Issue signs a credential. It fills in the claims that follow from the state: the key, the subject's NodeID and Epoch,
 // and the times. until is the latest expiry in Unix nanoseconds, or 0 for no limit.
-func (a *Authenticator) Issue(ctx context.Context, v *command.Reading, claims token.Claims, lifetime time.Duration, until int64) (*pb.Credential, error) {
+func (a *Authenticator) Issue(ctx context.Context, v *command.ReadView, claims token.Claims, lifetime time.Duration, until int64) (*pb.Credential, error) {
 	now := a.store.Clock().Now()
 	subject, ok := identity.SubjectOf(v, path.Path(claims.Subject))
 	if !ok {
@@ -36,7 +36,7 @@ func (a *Authenticator) Issue(ctx context.Context, v *command.Reading, claims to
 	if err != nil {
 		return nil, err
 	}
-	claims.KeyID, claims.Born, claims.Epoch = key.ID, subject.Born, identity.CredentialEpoch(v, path.Path(claims.Subject), subject.Born)
+	claims.KeyID, claims.NodeID, claims.Epoch = key.ID, subject.NodeID, identity.CredentialEpoch(v, path.Path(claims.Subject), subject.NodeID)
 	claims.IssuedAt = now.Truncate(time.Second)
 	claims.ExpiresAt = claims.IssuedAt.Add(lifetime)
 	// The credential must expire no later than until, and no later than its signing key.
@@ -58,9 +58,9 @@ func (a *Authenticator) Issue(ctx context.Context, v *command.Reading, claims to
 }
 
 // byCredential returns the caller that a token identifies at the time shown. It does not check for revocation, which
-// identity.Standing does. If the token is rejected, newer reports whether its key or issuer is unknown to this state,
+// identity.CheckCredential does. If the token is rejected, newer reports whether its key or issuer is unknown to this state,
 // in which case a newer state might accept it.
-func (a *Authenticator) byCredential(ctx context.Context, v *command.Reading, text string, shown time.Time) (caller command.Caller, newer bool, err error) {
+func (a *Authenticator) byCredential(ctx context.Context, v *command.ReadView, text string, shown time.Time) (caller command.Caller, newer bool, err error) {
 	known := verifyingKey(v)
 	claims, err := a.tokens.Verify(text, a.store.Clock().Logged(shown), func(id string) (public ed25519.PublicKey, ok bool) {
 		public, ok = known(id)
@@ -84,7 +84,7 @@ func (a *Authenticator) byCredential(ctx context.Context, v *command.Reading, te
 func CallerOfClaims(claims token.Claims) (caller command.Caller, err error) {
 	caller = command.Caller{
 		Method: claims.Method, Issued: claims.IssuedAt.UnixNano(), Expires: claims.ExpiresAt.UnixNano(),
-		Born: claims.Born, Epoch: claims.Epoch, Session: claims.ID, Key: claims.KeyID, Origin: claims.Origin,
+		NodeID: claims.NodeID, Epoch: claims.Epoch, Session: claims.ID, Key: claims.KeyID, Origin: claims.Origin,
 		ReadOnly: claims.Method == command.ByOAuth && !slices.Contains(strings.Fields(claims.Scope), identity.ScopeAPI),
 	}
 	if caller.Principal, err = path.Parse(claims.Subject); err != nil {
@@ -95,13 +95,13 @@ func CallerOfClaims(claims token.Claims) (caller command.Caller, err error) {
 		if err != nil {
 			return caller, fault.Unauthenticated.New("an actor in the token is not a valid path")
 		}
-		caller.Actors = append(caller.Actors, command.Actor{Principal: p, Born: a.Born, Epoch: a.Epoch, Session: a.Session, Key: a.KeyID})
+		caller.Actors = append(caller.Actors, command.Actor{Principal: p, NodeID: a.NodeID, Epoch: a.Epoch, Session: a.Session, Key: a.KeyID})
 	}
 	return caller, nil
 }
 
 // byOutsideToken is byCredential for a token from an external issuer, whose times are real time and not log time.
-func (a *Authenticator) byOutsideToken(ctx context.Context, v *command.Reading, name, text string, shown time.Time) (caller command.Caller, newer bool, err error) {
+func (a *Authenticator) byOutsideToken(ctx context.Context, v *command.ReadView, name, text string, shown time.Time) (caller command.Caller, newer bool, err error) {
 	issuer, ok := identity.IssuerNamed(v, name)
 	if !ok {
 		return caller, true, fault.Unauthenticated.New("the issuer of the token is not trusted")
@@ -139,7 +139,7 @@ func (a *Authenticator) byOutsideToken(ctx context.Context, v *command.Reading, 
 }
 
 // issuerKeys returns the parsed keys of an issuer, and caches them.
-func (a *Authenticator) issuerKeys(v *command.Reading, issuer identity.Issuer) (token.Keys, error) {
+func (a *Authenticator) issuerKeys(v *command.ReadView, issuer identity.Issuer) (token.Keys, error) {
 	if found, ok := a.issuers.get(issuer); ok {
 		return found, nil
 	}
@@ -162,12 +162,12 @@ func (a *Authenticator) issuerKeys(v *command.Reading, issuer identity.Issuer) (
 }
 
 // VerifyCredential checks the signature and the lifetime of a credential of this cluster, and returns its claims.
-func (a *Authenticator) VerifyCredential(v *command.Reading, text string) (token.Claims, error) {
+func (a *Authenticator) VerifyCredential(v *command.ReadView, text string) (token.Claims, error) {
 	return a.tokens.Verify(text, a.store.Clock().Now(), verifyingKey(v))
 }
 
 // verifyingKey returns a function that looks up the public key of an accepted signing key.
-func verifyingKey(v *command.Reading) func(id string) (ed25519.PublicKey, bool) {
+func verifyingKey(v *command.ReadView) func(id string) (ed25519.PublicKey, bool) {
 	return func(id string) (ed25519.PublicKey, bool) {
 		k, ok := identity.Key(v, id)
 		return ed25519.PublicKey(k.Public), ok

@@ -16,7 +16,7 @@ import (
 // API accepts. It also returns the index of the state that it used. The caller must decide who may see the owner and
 // resource of a key that is limited to one service.
 func (a *Authenticator) Inspect(ctx context.Context, text string) (res *pb.InspectResponse, index uint64, err error) {
-	err = a.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
+	err = a.CheckWithRetry(ctx, func(v *command.ReadView) (newer bool, err error) {
 		index = v.Index
 		res, newer, err = a.inspect(ctx, v, text)
 		if text == "" { // clients send this as a ping, which must not wait for the leader
@@ -30,7 +30,7 @@ func (a *Authenticator) Inspect(ctx context.Context, text string) (res *pb.Inspe
 	return res, index, err
 }
 
-func (a *Authenticator) inspect(ctx context.Context, v *command.Reading, text string) (res *pb.InspectResponse, newer bool, err error) {
+func (a *Authenticator) inspect(ctx context.Context, v *command.ReadView, text string) (res *pb.InspectResponse, newer bool, err error) {
 	shown := proof{token: text}.orAccessKey()
 	if shown.keyID != "" {
 		return a.inspectKey(v, shown)
@@ -44,7 +44,7 @@ func (a *Authenticator) inspect(ctx context.Context, v *command.Reading, text st
 		res, err = inspectDelegation(v, claims)
 		return res, false, err
 	}
-	if err := identity.Standing(v, &caller, v.Time); err != nil {
+	if err := identity.CheckCredential(v, &caller, v.Time); err != nil {
 		return nil, NamesNewer(v, &caller), err
 	}
 	res = describe(&caller, token.Audience(a.config.Cluster))
@@ -55,7 +55,7 @@ func (a *Authenticator) inspect(ctx context.Context, v *command.Reading, text st
 	return res, false, nil
 }
 
-func inspectDelegation(v *command.Reading, claims token.Claims) (*pb.InspectResponse, error) {
+func inspectDelegation(v *command.ReadView, claims token.Claims) (*pb.InspectResponse, error) {
 	caller, err := CallerOfClaims(claims)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func inspectDelegation(v *command.Reading, claims token.Claims) (*pb.InspectResp
 	if caller.Method != command.ByPassword && caller.Method != command.ByOAuth {
 		caller.Method = command.ByVouching
 	}
-	return res, identity.Standing(v, &caller, v.Time)
+	return res, identity.CheckCredential(v, &caller, v.Time)
 }
 
 func describe(caller *command.Caller, audience string) *pb.InspectResponse {

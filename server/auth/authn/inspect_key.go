@@ -12,7 +12,7 @@ import (
 
 // inspectKey describes an access key. A service treats a valid key as its owner's login. So a key that is limited to
 // one service, or to paths other than its project, is reported as not valid, and without a subject.
-func (a *Authenticator) inspectKey(v *command.Reading, p proof) (res *pb.InspectResponse, newer bool, err error) {
+func (a *Authenticator) inspectKey(v *command.ReadView, p proof) (res *pb.InspectResponse, newer bool, err error) {
 	key, newer, err := a.checkKeySecret(v, p, time.Now())
 	if err != nil {
 		return nil, newer, err
@@ -23,7 +23,7 @@ func (a *Authenticator) inspectKey(v *command.Reading, p proof) (res *pb.Inspect
 		return nil, false, fault.Unauthenticated.New("the service that this access key was created for has been removed")
 	}
 	caller := callerOfKey(&key)
-	if err := identity.StandingFor(v, &caller, resource, v.Time); err != nil {
+	if err := identity.CheckCredentialFor(v, &caller, resource, v.Time); err != nil {
 		return nil, false, err
 	}
 	switch {

@@ -20,17 +20,17 @@ const (
 
 // noteLogin records the time of a login for access reviews. The login succeeds even if this fails, so
 // that admins can get into a cluster that cannot write.
-func (a *Authenticator) noteLogin(ctx context.Context, v *command.Reading, claims *token.Claims) {
+func (a *Authenticator) noteLogin(ctx context.Context, v *command.ReadView, claims *token.Claims) {
 	isLogin := !claims.Delegated && claims.Method != command.ByVouching && claims.Method != command.ByOAuth
 	if !isLogin {
 		return
 	}
-	if claims.IssuedAt.Sub(time.Unix(0, identity.LastLogin(v, claims.Born))) < loginPrecision {
+	if claims.IssuedAt.Sub(time.Unix(0, identity.LastLogin(v, claims.NodeID))) < loginPrecision {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, noteLoginTimeout)
 	defer cancel()
-	req := &statev1.NoteLoginRequest{Principal: claims.Subject, Born: claims.Born}
+	req := &statev1.NoteLoginRequest{Principal: claims.Subject, Born: claims.NodeID}
 	if err := a.store.ForwardSystem(ctx, identity.NoteLogin.Name, req); err != nil {
 		a.log.Debug("the time of a login was not recorded", "principal", claims.Subject, "error", err)
 	}

@@ -60,9 +60,9 @@ func (p proof) isName() bool {
 }
 
 // verify returns the caller that a proof identifies. resource is the resource of the service that received the proof,
-// or nil if the cluster received it. Revocations are left to identity.Standing. With an error, newer reports whether
+// or nil if the cluster received it. Revocations are left to identity.CheckCredential. With an error, newer reports whether
 // a newer state might accept the proof.
-func (a *Authenticator) verify(ctx context.Context, v *command.Reading, p proof, resource *tree.Node, shown time.Time) (caller command.Caller, newer bool, err error) {
+func (a *Authenticator) verify(ctx context.Context, v *command.ReadView, p proof, resource *tree.Node, shown time.Time) (caller command.Caller, newer bool, err error) {
 	switch {
 	case p.keyID != "":
 		return a.byAccessKey(v, p, resource, shown)

@@ -36,7 +36,7 @@ func CertificateOf(ctx context.Context) *x509.Certificate {
 }
 
 // ExpiryIn returns when a certificate expires, including any renewal that is recorded in v.
-func ExpiryIn(v *command.Reading, certificate *x509.Certificate) time.Time {
+func ExpiryIn(v *command.ReadView, certificate *x509.Certificate) time.Time {
 	who, err := pki.IdentityOf(certificate)
 	if err != nil || who.Role == pki.RoleNode {
 		return certificate.NotAfter
@@ -44,7 +44,7 @@ func ExpiryIn(v *command.Reading, certificate *x509.Certificate) time.Time {
 	return renewedExpiry(v, who, certificate)
 }
 
-func renewedExpiry(v *command.Reading, who pki.Identity, certificate *x509.Certificate) time.Time {
+func renewedExpiry(v *command.ReadView, who pki.Identity, certificate *x509.Certificate) time.Time {
 	renewed := time.Unix(0, identity.RenewedUntil(v, principalOf(who), pki.SerialOf(certificate)))
 	if renewed.After(certificate.NotAfter) {
 		return renewed
@@ -72,7 +72,7 @@ func (a *Authenticator) ExpireWith(ctx context.Context, caller *command.Caller, 
 		return nil
 	}
 	certificate := conn.State.PeerCertificates[0]
-	return a.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
+	return a.CheckWithRetry(ctx, func(v *command.ReadView) (newer bool, err error) {
 		expires := renewedExpiry(v, conn.who, certificate)
 		if !now.Before(expires) {
 			return false, fault.Unauthenticated.New("the certificate expired at %s", expires.UTC().Format(time.RFC3339))

@@ -24,7 +24,7 @@ const (
 //
 // check also reports whether the credential may be newer than the state. If so, and the node cannot
 // catch up, the error is fault.Unavailable, which makes the client try another node.
-func (a *Authenticator) CheckWithRetry(ctx context.Context, check func(*command.Reading) (newer bool, err error)) error {
+func (a *Authenticator) CheckWithRetry(ctx context.Context, check func(*command.ReadView) (newer bool, err error)) error {
 	// A new leader may not have applied the credential that it issued as a follower.
 	wasBehind := a.store.LacksAcknowledged()
 	v := a.store.View(command.Caller{})
@@ -60,7 +60,7 @@ func (a *Authenticator) CheckWithRetry(ctx context.Context, check func(*command.
 
 // latestViewBounded returns the cluster's latest state, within maxRetries and retryTimeout, or
 // fault.Unavailable. The caller must close the view.
-func (a *Authenticator) latestViewBounded(ctx context.Context) (*command.Reading, error) {
+func (a *Authenticator) latestViewBounded(ctx context.Context) (*command.ReadView, error) {
 	select {
 	case a.retries <- struct{}{}:
 		defer func() { <-a.retries }()
@@ -75,7 +75,7 @@ func (a *Authenticator) latestViewBounded(ctx context.Context) (*command.Reading
 // NamesNewer reports whether the caller's credential refers to a principal, key or session that may have
 // been created after this state. Expiry or revocation alone does not count, because a newer state would
 // refuse the credential too.
-func NamesNewer(v *command.Reading, caller *command.Caller) bool {
+func NamesNewer(v *command.ReadView, caller *command.Caller) bool {
 	if caller.Expires != 0 && caller.Expires <= v.Time {
 		return false
 	}
@@ -89,7 +89,7 @@ func NamesNewer(v *command.Reading, caller *command.Caller) bool {
 		_, known := identity.AccessKeyNamed(v, caller.Key)
 		return !known
 	case command.BySSH, command.ByVouching, command.ByPassword, command.ByApproval, command.BySource:
-		self := command.Actor{Principal: caller.Principal, Born: caller.Born, Epoch: caller.Epoch, Key: caller.Key}
+		self := command.Actor{Principal: caller.Principal, NodeID: caller.NodeID, Epoch: caller.Epoch, Key: caller.Key}
 		return isNewer(v, self) || slices.ContainsFunc(caller.Actors, func(a command.Actor) bool { return isNewer(v, a) })
 	}
 	return false
@@ -97,23 +97,23 @@ func NamesNewer(v *command.Reading, caller *command.Caller) bool {
 
 // revokedSince reports whether all of the principal's credentials were revoked after this one was issued. It checks
 // the credential as if it were an operator's, because an operator's principal need not exist.
-func revokedSince(v *command.Reading, caller *command.Caller) bool {
+func revokedSince(v *command.ReadView, caller *command.Caller) bool {
 	probe := command.Caller{Principal: caller.Principal, Operator: true, Method: command.ByCertificate, Issued: caller.Issued}
-	return identity.Standing(v, &probe, v.Time) != nil
+	return identity.CheckCredential(v, &probe, v.Time) != nil
 }
 
 // isNewer reports whether a principal named in a credential is ahead of the state: its signing key is unknown, it was
-// created at a later index (which its id, Born, encodes), or it has a later revocation epoch.
-func isNewer(v *command.Reading, a command.Actor) bool {
+// created at a later index (which its id, NodeID, encodes), or it has a later revocation epoch.
+func isNewer(v *command.ReadView, a command.Actor) bool {
 	if a.Key != "" && !knowsKey(v, a.Key) {
 		return true
 	}
-	local := identity.ActorsOf(v, &command.Caller{Principal: a.Principal, Operator: a.Born == 0})[0]
-	return tree.IndexOfBirth(a.Born) > v.Index || a.Born == local.Born && a.Epoch > local.Epoch
+	local := identity.ActorsOf(v, &command.Caller{Principal: a.Principal, Operator: a.NodeID == 0})[0]
+	return tree.IndexOfBirth(a.NodeID) > v.Index || a.NodeID == local.NodeID && a.Epoch > local.Epoch
 }
 
 // knowsKey reports whether the state has the signing key, even a revoked one.
-func knowsKey(v *command.Reading, id string) bool {
+func knowsKey(v *command.ReadView, id string) bool {
 	if _, ok := identity.Key(v, id); ok {
 		return true
 	}

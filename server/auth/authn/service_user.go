@@ -18,7 +18,7 @@ import (
 
 // ServiceUser authenticates the Authorization header that a user sent to a service. The service is the caller of v. A
 // bad header gives fault.Denied, because fault.Unauthenticated would mean that the service itself must log in again.
-func (a *Authenticator) ServiceUser(ctx context.Context, v *command.Reading, resource, authorization string) (command.Caller, error) {
+func (a *Authenticator) ServiceUser(ctx context.Context, v *command.ReadView, resource, authorization string) (command.Caller, error) {
 	metered, err := meteredResource(v, resource) // first, so that only a service learns anything about a credential
 	if err != nil {
 		return command.Caller{}, err
@@ -32,7 +32,7 @@ func (a *Authenticator) ServiceUser(ctx context.Context, v *command.Reading, res
 
 // checkService is an internal query that does nothing but require the Meter permission on the resource.
 var checkService = command.DefineQuery(&command.Set{}, "identity.authenticate", needMeter,
-	func(*command.Reading, *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
+	func(*command.ReadView, *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 		return &pb.AuthenticateResponse{}, nil
 	})
 
@@ -42,7 +42,7 @@ func needMeter(_ kv.Reader, req *pb.AuthenticateRequest) ([]command.Need, error)
 }
 
 // meteredResource returns a resource on which the caller has Meter.
-func meteredResource(v *command.Reading, name string) (*tree.Node, error) {
+func meteredResource(v *command.ReadView, name string) (*tree.Node, error) {
 	if _, err := fsm.Ask(v, checkService, &pb.AuthenticateRequest{Resource: name}); err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func meteredResource(v *command.Reading, name string) (*tree.Node, error) {
 
 // verifyUser checks a user's credential. It does not log failures, because the log line would have the service's
 // address, which the site's security tools would then block.
-func (a *Authenticator) verifyUser(ctx context.Context, v *command.Reading, resource *tree.Node, authorization string) (command.Caller, error) {
+func (a *Authenticator) verifyUser(ctx context.Context, v *command.ReadView, resource *tree.Node, authorization string) (command.Caller, error) {
 	if authorization == "" {
 		return command.Caller{}, fault.Unauthenticated.New("the request has no Authorization header")
 	}
@@ -71,5 +71,5 @@ func (a *Authenticator) verifyUser(ctx context.Context, v *command.Reading, reso
 	if err != nil {
 		return command.Caller{}, err
 	}
-	return user, identity.StandingFor(v, &user, resource, v.Time)
+	return user, identity.CheckCredentialFor(v, &user, resource, v.Time)
 }

@@ -22,7 +22,7 @@ const secretBytes = 20
 var seedUse = secrets.DefineSeedUse("invitations", "managers invite them again: acquired project member add --invite", project.CountInvitations)
 
 // Code returns the code of the invitation with an id. The cluster must have a seed.
-func Code(v *command.Reading, keyring *secrets.Keyring, id string) (string, error) {
+func Code(v *command.ReadView, keyring *secrets.Keyring, id string) (string, error) {
 	secret, err := keyring.Derive(v, seedUse, "acquired invitation v1 "+id, secretBytes)
 	return id + "-" + hex.EncodeToString(secret), err
 }
@@ -45,7 +45,7 @@ func CodeIn(address string) string {
 }
 
 // Verify checks a code, and returns the id of its invitation. It does not check that the invitation is still open.
-func Verify(v *command.Reading, keyring *secrets.Keyring, code string) (id string, err error) {
+func Verify(v *command.ReadView, keyring *secrets.Keyring, code string) (id string, err error) {
 	id, _, _ = strings.Cut(code, "-")
 	_, isID := command.ParseID(id)
 	if _, hasSeed := identity.CurrentSeed(v); !isID || !hasSeed {

@@ -14,7 +14,7 @@ import (
 // owner names the thing that the credential belongs to, such as "source uni". The key derives from the seed, so the
 // result survives a new root key and a restore. Encryption is deterministic, so a retried request produces the same
 // command. Call EnsureSeed before taking the view.
-func (k *Keyring) SealCredential(v *command.Reading, use *SeedUse, owner string, secret []byte) ([]byte, error) {
+func (k *Keyring) SealCredential(v *command.ReadView, use *SeedUse, owner string, secret []byte) ([]byte, error) {
 	aead, nonceKey, err := k.credentialKeys(v, use, owner)
 	if err != nil {
 		return nil, err
@@ -26,7 +26,7 @@ func (k *Keyring) SealCredential(v *command.Reading, use *SeedUse, owner string,
 }
 
 // OpenCredential is the inverse of SealCredential. It returns a conflict if the seed was replaced since.
-func (k *Keyring) OpenCredential(v *command.Reading, use *SeedUse, owner string, sealed []byte) ([]byte, error) {
+func (k *Keyring) OpenCredential(v *command.ReadView, use *SeedUse, owner string, sealed []byte) ([]byte, error) {
 	aead, _, err := k.credentialKeys(v, use, owner)
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (k *Keyring) OpenCredential(v *command.Reading, use *SeedUse, owner string,
 	return nil, fault.Conflict.New("the secret of %s was lost when the cluster's keys were replaced: set it again", owner)
 }
 
-func (k *Keyring) credentialKeys(v *command.Reading, use *SeedUse, owner string) (aead cipher.AEAD, nonceKey []byte, err error) {
+func (k *Keyring) credentialKeys(v *command.ReadView, use *SeedUse, owner string) (aead cipher.AEAD, nonceKey []byte, err error) {
 	keys, err := k.Derive(v, use, "acquired sealed credential v1 "+owner, 64)
 	if err != nil {
 		return nil, nil, err

@@ -16,7 +16,7 @@ import (
 const purposeDocumentKey = "document key"
 
 // DocumentSigner returns the key that signs documents.
-func (k *Keyring) DocumentSigner(v *command.Reading) (note.Signer, error) {
+func (k *Keyring) DocumentSigner(v *command.ReadView) (note.Signer, error) {
 	stored, ok := ledger.CurrentDocumentKey(v)
 	if !ok || stored.Revoked {
 		return nil, fault.Unserved(fault.Definite, "the cluster has no document signing key yet")

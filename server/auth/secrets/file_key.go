@@ -41,7 +41,7 @@ func (k *Keyring) AddFileKey(propose func(*statev1.RecordFileKeyRequest) error) 
 }
 
 // FileKeys returns all file keys by id, and the id of the one for new files.
-func (k *Keyring) FileKeys(v *command.Reading) (keys map[uint64][]byte, current uint64, err error) {
+func (k *Keyring) FileKeys(v *command.ReadView) (keys map[uint64][]byte, current uint64, err error) {
 	root, err := k.RootKey(v)
 	if err != nil {
 		return nil, 0, err

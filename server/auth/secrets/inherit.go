@@ -60,7 +60,7 @@ func callerStays(m *fsm.Machine, caller command.Caller) error {
 	if !caller.Operator {
 		return nil
 	}
-	if err := identity.Standing(v, &caller, v.Time); err != nil {
+	if err := identity.CheckCredential(v, &caller, v.Time); err != nil {
 		return fault.Conflict.New("restoring this snapshot would invalidate the certificate of %s that you are using (%v): "+
 			"restore it with a newer certificate", caller.Principal, err)
 	}
@@ -68,7 +68,7 @@ func callerStays(m *fsm.Machine, caller command.Caller) error {
 }
 
 // sealSecrets returns the secrets of the backup, re-encrypted with this cluster's root key.
-func (k *Keyring) sealSecrets(e *engine.Pebble, cluster *command.Reading, savedBy string, options RestoreOptions) (sealed identity.Secrets, err error) {
+func (k *Keyring) sealSecrets(e *engine.Pebble, cluster *command.ReadView, savedBy string, options RestoreOptions) (sealed identity.Secrets, err error) {
 	m := fsm.New(e)
 	defer m.Close()
 	v := m.View(command.Caller{})

@@ -72,7 +72,7 @@ func New(config Config, s *store.Store, log *slog.Logger) *Keyring {
 func (k *Keyring) PublicationLead() time.Duration { return min(keyPublished, k.config.KeyRotation/2) }
 
 // RootKey returns the root key of the state.
-func (k *Keyring) RootKey(v *command.Reading) (*seal.Root, error) {
+func (k *Keyring) RootKey(v *command.ReadView) (*seal.Root, error) {
 	stored, ok := identity.CurrentRootKey(v)
 	if !ok {
 		return nil, fault.Unserved(fault.Definite, "the cluster has no root key yet")
@@ -91,7 +91,7 @@ func (k *Keyring) RootKey(v *command.Reading) (*seal.Root, error) {
 }
 
 // Signer returns the key that signs now.
-func (k *Keyring) Signer(v *command.Reading, now time.Time) (token.SigningKey, identity.SigningKey, error) {
+func (k *Keyring) Signer(v *command.ReadView, now time.Time) (token.SigningKey, identity.SigningKey, error) {
 	stored, ok := identity.Signer(v, now.UnixNano())
 	if !ok {
 		return token.SigningKey{}, stored, fault.Unserved(fault.Definite, "the cluster has no signing key yet")

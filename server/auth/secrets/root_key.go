@@ -43,13 +43,13 @@ func (k *Keyring) ReplaceRootKey(by path.Path, forget, endAccessKeys bool) (*pb.
 }
 
 // PreviewRootKey lists what ReplaceRootKey would revoke in a state.
-func (k *Keyring) PreviewRootKey(v *command.Reading, forget, endAccessKeys bool) ([]*pb.RevokedSecrets, error) {
+func (k *Keyring) PreviewRootKey(v *command.ReadView, forget, endAccessKeys bool) ([]*pb.RevokedSecrets, error) {
 	_, res, err := k.planRootKey(v, "", forget, endAccessKeys)
 	return res.GetRevoked(), err
 }
 
 // planRootKey returns the commands that replace the root key, and the response if they succeed.
-func (k *Keyring) planRootKey(v *command.Reading, by path.Path, forget, endAccessKeys bool) ([]*statev1.Command, *pb.ReplaceRootKeyResponse, error) {
+func (k *Keyring) planRootKey(v *command.ReadView, by path.Path, forget, endAccessKeys bool) ([]*statev1.Command, *pb.ReplaceRootKeyResponse, error) {
 	before, err := k.RootKey(v)
 	stored, ok := identity.CurrentRootKey(v)
 	if err != nil && !(ok && forget) {

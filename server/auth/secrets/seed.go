@@ -27,7 +27,7 @@ func seedOwner(s identity.Seed) string { return strconv.FormatUint(s.ID, 16) }
 
 // Derive returns a secret that depends only on the purpose and on the seed, the cluster's master secret. The SeedUse
 // does not affect the result. It forces the caller to declare which secrets a new seed would revoke.
-func (k *Keyring) Derive(v *command.Reading, _ *SeedUse, purpose string, length int) ([]byte, error) {
+func (k *Keyring) Derive(v *command.ReadView, _ *SeedUse, purpose string, length int) ([]byte, error) {
 	stored, ok := identity.CurrentSeed(v)
 	if !ok {
 		return nil, fault.Unserved(fault.Definite, "the cluster has not generated its secret seed yet")
@@ -46,7 +46,7 @@ func (k *Keyring) Derive(v *command.Reading, _ *SeedUse, purpose string, length 
 var accessKeys = DefineSeedUse("access keys", "users create new ones: acquired identity access-key create", identity.CountAccessKeys)
 
 // AccessSecret derives the secret of an access key. It does not check that the key exists.
-func (k *Keyring) AccessSecret(v *command.Reading, id string) (string, error) {
+func (k *Keyring) AccessSecret(v *command.ReadView, id string) (string, error) {
 	secret, err := k.Derive(v, accessKeys, "acquired access key v1 "+id, accessSecretBytes)
 	return base64.RawURLEncoding.EncodeToString(secret), err
 }

@@ -12,21 +12,21 @@ import (
 // seed is replaced. Derive requires a SeedUse, so the list of affected secrets that operators see is always complete.
 type SeedUse struct {
 	kind, remedy string
-	count        func(*command.Reading) uint64
+	count        func(*command.ReadView) uint64
 }
 
 var seedUses []*SeedUse
 
 // DefineSeedUse declares a kind of secret, and must be called for a package-level variable. remedy tells an operator
 // what to do once the secrets are revoked. count is nil if the cluster keeps no record of them.
-func DefineSeedUse(kind, remedy string, count func(*command.Reading) uint64) *SeedUse {
+func DefineSeedUse(kind, remedy string, count func(*command.ReadView) uint64) *SeedUse {
 	use := &SeedUse{kind, remedy, count}
 	seedUses = append(seedUses, use)
 	return use
 }
 
 // revokedWithSeed lists every use of the seed, ordered by kind.
-func revokedWithSeed(v *command.Reading) (all []*pb.RevokedSecrets) {
+func revokedWithSeed(v *command.ReadView) (all []*pb.RevokedSecrets) {
 	for _, use := range seedUses {
 		revoked := &pb.RevokedSecrets{Kind: use.kind, Remedy: use.remedy}
 		if use.count != nil {

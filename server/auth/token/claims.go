@@ -76,10 +76,10 @@ func (c *Claims) parseSubject(members object) error {
 	// A missing claim is left empty here, and rejected later by Claims.problem.
 	c.Subject, _ = members.text("sub")
 	c.ID, _ = members.text("jti")
-	var hasBorn, hasEpoch bool
-	c.Born, hasBorn = members.unsigned("born")
+	var hasNodeID, hasEpoch bool
+	c.NodeID, hasNodeID = members.unsigned("born")
 	c.Epoch, hasEpoch = members.unsigned("epoch")
-	if !hasBorn || !hasEpoch {
+	if !hasNodeID || !hasEpoch {
 		return fault.Unauthenticated.New(`token claims "born" and "epoch" are missing or not whole numbers`)
 	}
 	methods, ok := members.texts("amr")
@@ -121,14 +121,14 @@ func parseActor(data json.RawMessage) (Actor, object, bool) {
 		return Actor{}, nil, false
 	}
 	subject, hasSubject := members.text("sub")
-	born, hasBorn := members.unsigned("born")
+	nodeID, hasNodeID := members.unsigned("born")
 	epoch, hasEpoch := members.unsigned("epoch")
 	session, hasSession := members.text("sid")
 	keyID, hasKeyID := members.text("kid")
-	hasRequired := hasSubject && hasBorn && hasEpoch
+	hasRequired := hasSubject && hasNodeID && hasEpoch
 	areOptionalValid := hasSession == members.has("sid") && hasKeyID == members.has("kid")
 	ok := hasRequired && areOptionalValid
-	return Actor{Subject: subject, Born: born, Epoch: epoch, Session: session, KeyID: keyID}, members, ok
+	return Actor{Subject: subject, NodeID: nodeID, Epoch: epoch, Session: session, KeyID: keyID}, members, ok
 }
 
 // parseRoles reads the claims of a delegated credential: "node" and "roles".

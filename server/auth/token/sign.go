@@ -57,7 +57,7 @@ type signedClaims struct {
 	ID       string       `json:"jti"`
 	Issued   int64        `json:"iat"`
 	Expires  int64        `json:"exp"`
-	Born     uint64       `json:"born"`
+	NodeID   uint64       `json:"born"`
 	Epoch    uint64       `json:"epoch"`
 	Methods  []string     `json:"amr"`
 	Origin   string       `json:"origin,omitempty"`
@@ -70,7 +70,7 @@ type signedClaims struct {
 // signedActor is the JSON form of an Actor, with the previous actor nested inside it.
 type signedActor struct {
 	Subject string       `json:"sub"`
-	Born    uint64       `json:"born"`
+	NodeID  uint64       `json:"born"`
 	Epoch   uint64       `json:"epoch"`
 	Session string       `json:"sid,omitempty"`
 	KeyID   string       `json:"kid,omitempty"`
@@ -125,7 +125,7 @@ func (c Claims) payload(cluster string) signedClaims {
 		ID:       c.ID,
 		Issued:   c.IssuedAt.Unix(),
 		Expires:  c.ExpiresAt.Unix(),
-		Born:     c.Born,
+		NodeID:   c.NodeID,
 		Epoch:    c.Epoch,
 		Methods:  []string{c.Method},
 		Origin:   c.Origin,
@@ -143,7 +143,7 @@ func nestActors(actors []Actor) *signedActor {
 	}
 	newest := actors[0]
 	return &signedActor{
-		Subject: newest.Subject, Born: newest.Born, Epoch: newest.Epoch, Session: newest.Session, KeyID: newest.KeyID,
+		Subject: newest.Subject, NodeID: newest.NodeID, Epoch: newest.Epoch, Session: newest.Session, KeyID: newest.KeyID,
 		Actor: nestActors(actors[1:]),
 	}
 }

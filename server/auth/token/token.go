@@ -51,8 +51,8 @@ type Claims struct {
 	// from ExpiresAt on.
 	IssuedAt  time.Time
 	ExpiresAt time.Time
-	// Born is the subject's unique id, which distinguishes it from earlier and later holders of its path.
-	Born uint64
+	// NodeID is the subject's unique id, which distinguishes it from earlier and later holders of its path.
+	NodeID uint64
 	// Epoch is the subject's identity.CredentialEpoch at the time of issue. Revoking or renaming the subject
 	// advances that counter, which invalidates all of its sessions.
 	Epoch uint64
@@ -75,8 +75,8 @@ type Claims struct {
 type Actor struct {
 	// Subject is the path of the principal. It is never empty.
 	Subject string
-	// Born and Epoch are as in Claims.
-	Born, Epoch uint64
+	// NodeID and Epoch are as in Claims.
+	NodeID, Epoch uint64
 	// Session is the id of the actor's own credential. It is empty if the actor used a certificate.
 	Session string
 	// KeyID identifies the key that signed the actor's credential. It is also empty for a certificate.

@@ -65,7 +65,7 @@ const (
 func identity() Claims {
 	return Claims{
 		ID: goodID, Subject: "/workload/hpe/train", IssuedAt: second, ExpiresAt: second.Add(time.Hour),
-		Born: 17, Epoch: 2, Method: "ssh",
+		NodeID: 17, Epoch: 2, Method: "ssh",
 	}
 }
 
@@ -83,7 +83,7 @@ func vouched(actors int) Claims {
 	claims := identity()
 	claims.Method = "vouch"
 	for n := range actors {
-		claims.Actors = append(claims.Actors, Actor{Subject: fmt.Sprintf("/user/hpe/%d", n), Born: uint64(n), Epoch: 1, Session: goodActor, KeyID: actorKey})
+		claims.Actors = append(claims.Actors, Actor{Subject: fmt.Sprintf("/user/hpe/%d", n), NodeID: uint64(n), Epoch: 1, Session: goodActor, KeyID: actorKey})
 	}
 	return claims
 }
@@ -140,14 +140,14 @@ func TestRoundTrip(t *testing.T) {
 		"identity":           identity(),
 		"shortest":           with(func(c *Claims) { c.ExpiresAt = c.IssuedAt.Add(MinLifetime) }),
 		"longest":            with(func(c *Claims) { c.ExpiresAt = c.IssuedAt.Add(MaxLifetime) }),
-		"largest numbers":    with(func(c *Claims) { c.Born, c.Epoch = math.MaxUint64, math.MaxUint64 }),
-		"zeros":              with(func(c *Claims) { c.Born, c.Epoch = 0, 0 }),
+		"largest numbers":    with(func(c *Claims) { c.NodeID, c.Epoch = math.MaxUint64, math.MaxUint64 }),
+		"zeros":              with(func(c *Claims) { c.NodeID, c.Epoch = 0, 0 }),
 		"strange characters": with(func(c *Claims) { c.Subject = "/workload/<&>\"\\\u2028é\x00" }),
 		"longest method":     with(func(c *Claims) { c.Method = strings.Repeat("a", maxMethod) }),
 		"other zone":         with(func(c *Claims) { c.IssuedAt = c.IssuedAt.In(time.FixedZone("", 3600)) }),
 		"most actors":        vouched(MaxActors),
 		"actor with a certificate": with(func(c *Claims) {
-			c.Actors = []Actor{{Subject: "/user/operator"}, {Subject: "/user/hpe/a", Born: 3, Epoch: 4, Session: goodActor}}
+			c.Actors = []Actor{{Subject: "/user/operator"}, {Subject: "/user/hpe/a", NodeID: 3, Epoch: 4, Session: goodActor}}
 		}),
 		"delegation":            delegation("/role/a", "/role/b"),
 		"delegation of nothing": delegation(),

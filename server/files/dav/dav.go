@@ -22,7 +22,7 @@ import (
 // Files is the access of one user, or of the holder of one link. It checks all permissions.
 type Files interface {
 	// Read calls read with the newest state.
-	Read(ctx context.Context, read func(*command.Reading, *drive.Access) error) error
+	Read(ctx context.Context, read func(*command.ReadView, *drive.Access) error) error
 	// Apply runs all steps, or none.
 	Apply(ctx context.Context, steps ...*pb.FileStep) error
 	// Get answers a GET or HEAD.

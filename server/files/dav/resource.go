@@ -57,7 +57,7 @@ func (q *request) resolve(urlPath string) (*resource, error) {
 		return nil, err
 	}
 	res := &resource{url: strings.TrimSuffix(urlPath, "/"), path: path}
-	err = q.Files.Read(q.r.Context(), func(v *command.Reading, access *drive.Access) (err error) {
+	err = q.Files.Read(q.r.Context(), func(v *command.ReadView, access *drive.Access) (err error) {
 		if path != drivesRoot {
 			if res.locks, err = access.Locks(path); err == nil {
 				res.isRoot = access.IsRoot(path)
@@ -139,7 +139,7 @@ func (q *request) children(folder *resource, visit func([]*pb.DriveFile) error) 
 }
 
 func (q *request) innerDrives(folder *resource) (names []string, err error) {
-	err = q.Files.Read(q.r.Context(), func(v *command.Reading, _ *drive.Access) error {
+	err = q.Files.Read(q.r.Context(), func(v *command.ReadView, _ *drive.Access) error {
 		names = drive.DriveNames(v, folder.path)
 		return nil
 	})
@@ -151,7 +151,7 @@ func (q *request) list(req *pb.ListFilesRequest, visit func([]*pb.DriveFile) err
 	for {
 		q.extendDeadline()
 		var page *pb.ListFilesResponse
-		err := q.Files.Read(q.r.Context(), func(_ *command.Reading, access *drive.Access) (err error) {
+		err := q.Files.Read(q.r.Context(), func(_ *command.ReadView, access *drive.Access) (err error) {
 			page, err = access.List(req)
 			return err
 		})

@@ -89,7 +89,7 @@ type Tier struct {
 }
 
 // Tier opens the store of a tier.
-func (r *Registry) Tier(v *command.Reading, name string) (*Tier, error) {
+func (r *Registry) Tier(v *command.ReadView, name string) (*Tier, error) {
 	record, tier, ok := bucket.TierNamed(v, name)
 	if !ok {
 		return nil, fault.NotFound.New("storage tier %s does not exist", fault.Quote(name))
@@ -103,7 +103,7 @@ func (r *Registry) Tier(v *command.Reading, name string) (*Tier, error) {
 }
 
 // Open returns the client of a recorded store.
-func (r *Registry) Open(v *command.Reading, record bucket.Store) (*Opened, error) {
+func (r *Registry) Open(v *command.ReadView, record bucket.Store) (*Opened, error) {
 	seed, _ := identity.CurrentSeed(v)
 	current := version{record: record.Version, seed: seed.ID, owner: record.Owner}
 	if record.Folder && record.Encrypt {
@@ -134,7 +134,7 @@ func (r *Registry) Open(v *command.Reading, record bucket.Store) (*Opened, error
 }
 
 // SecretKey returns the secret key of a recorded store, which is empty for a folder.
-func (r *Registry) SecretKey(v *command.Reading, record bucket.Store) (string, error) {
+func (r *Registry) SecretKey(v *command.ReadView, record bucket.Store) (string, error) {
 	if record.Folder {
 		return "", nil
 	}
@@ -146,7 +146,7 @@ func (r *Registry) SecretKey(v *command.Reading, record bucket.Store) (string, e
 func SecretOwner(store string) string { return "store " + store }
 
 // Connect returns a new client for a store, which need not be recorded.
-func (r *Registry) Connect(v *command.Reading, s bucket.Store, secret string) (o *Opened, err error) {
+func (r *Registry) Connect(v *command.ReadView, s bucket.Store, secret string) (o *Opened, err error) {
 	o = &Opened{Record: s, registry: r}
 	if !s.Folder {
 		o.S3, err = blob.NewS3(blob.S3Config{

@@ -103,7 +103,7 @@ type tokens struct{ secret []byte }
 
 const saltBytes = 24
 
-func (r *Registry) tokens(v *command.Reading) (tokens, error) {
+func (r *Registry) tokens(v *command.ReadView) (tokens, error) {
 	secret, err := r.keyring.Derive(v, fileURLs, "acquired file url v1", 32)
 	return tokens{secret}, err
 }

@@ -33,7 +33,7 @@ func (k *Keeper) recordReadDamage(ctx context.Context, tier *filestore.Tier, key
 	defer cancel()
 	number, _ := drive.ParseObjectKey(key)
 	var isNewDamage bool
-	err := k.latest(ctx, command.Caller{}, func(v *command.Reading) error {
+	err := k.latest(ctx, command.Caller{}, func(v *command.ReadView) error {
 		object, _ := drive.FindObject(v, number)
 		current, err := k.stores.Tier(v, tier.Name)
 		// Ignore the finding if the store has been reopened since the read: a node that was behind may have used the

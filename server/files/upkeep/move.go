@@ -52,7 +52,7 @@ func (k *Keeper) newMover() *mover {
 	return &mover{Keeper: k, waiting: make(map[command.ID]postponement)}
 }
 
-func hasMoves(v *command.Reading) bool {
+func hasMoves(v *command.ReadView) bool {
 	for range drive.Moves(v) {
 		return true
 	}
@@ -64,7 +64,7 @@ func (m *mover) round(ctx context.Context) (more bool, err error) {
 	maps.DeleteFunc(m.waiting, func(_ command.ID, p postponement) bool { return time.Since(p.until) > archivePoll })
 	var batch []drive.Upload
 	obsolete := &statev1.UploadsArrivedRequest{}
-	if err := m.latest(ctx, command.Caller{}, func(v *command.Reading) error {
+	if err := m.latest(ctx, command.Caller{}, func(v *command.ReadView) error {
 		for u := range drive.Moves(v) {
 			if time.Now().Before(m.waiting[u.ID].until) {
 				continue
@@ -262,7 +262,7 @@ func (m *mover) deleteIfDiscarded(ctx context.Context, tier *filestore.Tier, obj
 	m.deleting.Lock()
 	defer m.deleting.Unlock()
 	var discarded bool
-	if err := m.latest(ctx, command.Caller{}, func(v *command.Reading) error {
+	if err := m.latest(ctx, command.Caller{}, func(v *command.ReadView) error {
 		o, _ := drive.FindObject(v, object)
 		discarded = neverFinished(o)
 		return nil

@@ -99,7 +99,7 @@ func (s *scrub) mustPause() bool {
 }
 
 func (s *scrub) open(ctx context.Context) error {
-	if err := s.latest(ctx, s.caller, func(v *command.Reading) (err error) {
+	if err := s.latest(ctx, s.caller, func(v *command.ReadView) (err error) {
 		record, ok := bucket.StoreNamed(v, s.req.Store)
 		if !ok {
 			return fault.NotFound.New("store %.40s not found", s.req.Store)
@@ -140,7 +140,7 @@ func (s *scrub) page(ctx context.Context) (done bool, err error) {
 	}
 	recorded := make(map[uint64]drive.Object)
 	var lost []uint64
-	if err := s.latest(ctx, s.caller, func(v *command.Reading) error {
+	if err := s.latest(ctx, s.caller, func(v *command.ReadView) error {
 		rows := 0
 		for o := range drive.Objects(v, s.at.Next) {
 			if rows++; o.Number > last || rows > statePage {
@@ -245,7 +245,7 @@ func (s *scrub) skipUnreadable(ctx context.Context, number uint64, cause error) 
 	if s.store.CheckPresent(ctx) != nil {
 		return cause
 	}
-	return s.latest(ctx, s.caller, func(v *command.Reading) error {
+	return s.latest(ctx, s.caller, func(v *command.ReadView) error {
 		o, _ := drive.FindObject(v, number)
 		s.res.Findings = append(s.res.Findings, &pb.ScrubFinding{
 			Object: drive.ObjectKey(number), State: "unreadable", Detail: cause.Error(), Size: int64(o.Size), Files: filesOf(v, number),
@@ -275,7 +275,7 @@ func (s *scrub) checkLive(ctx context.Context, o drive.Object, listed bool) erro
 	}
 	finding := &pb.ScrubFinding{Object: drive.ObjectKey(o.Number), State: "damaged", Detail: damage, Size: int64(o.Size)}
 	if damage != "" {
-		if err := s.latest(ctx, s.caller, func(v *command.Reading) error {
+		if err := s.latest(ctx, s.caller, func(v *command.ReadView) error {
 			finding.Files = filesOf(v, o.Number)
 			return nil
 		}); err != nil {
@@ -369,7 +369,7 @@ func (s *scrub) rewrite(ctx context.Context, number uint64) error {
 const maxFilesShown = 16
 
 // filesOf names the files that use an object. It shows only the version id of a file that the caller may not read.
-func filesOf(v *command.Reading, object uint64) (files []string) {
+func filesOf(v *command.ReadView, object uint64) (files []string) {
 	for file, version := range drive.FilesOf(v, object) {
 		if !mayRead(v, file) {
 			file = "version " + version.String()
@@ -382,7 +382,7 @@ func filesOf(v *command.Reading, object uint64) (files []string) {
 }
 
 // mayRead reports whether the caller may Read the drive that a file is in.
-func mayRead(v *command.Reading, file string) bool {
+func mayRead(v *command.ReadView, file string) bool {
 	deepest := path.Root
 	for name := range strings.SplitSeq(strings.TrimPrefix(file, "/"), "/") {
 		next, err := path.Parse(strings.TrimSuffix(string(deepest), "/") + "/" + name)

@@ -22,7 +22,7 @@ const (
 	parallelDeletes = 16
 )
 
-func hasGarbage(v *command.Reading, now int64) bool {
+func hasGarbage(v *command.ReadView, now int64) bool {
 	for range drive.DueGarbage(v, now) {
 		return true
 	}
@@ -44,7 +44,7 @@ type deletion struct {
 func (k *Keeper) sweep(ctx context.Context) (more bool, err error) {
 	var names []string
 	behind, now := false, k.backend.Clock().Now().UnixNano()
-	if err := k.latest(ctx, command.Caller{}, func(v *command.Reading) error {
+	if err := k.latest(ctx, command.Caller{}, func(v *command.ReadView) error {
 		for _, s := range bucket.Stores(v) {
 			for _, tier := range s.Tiers {
 				names = append(names, tier.Name)
@@ -70,7 +70,7 @@ func (k *Keeper) sweep(ctx context.Context) (more bool, err error) {
 	defer k.deleting.Unlock()
 	var batch []deletion
 	var skipped error // a store that is down must not hold up the others
-	if err := k.latest(ctx, command.Caller{}, func(v *command.Reading) error {
+	if err := k.latest(ctx, command.Caller{}, func(v *command.ReadView) error {
 		for g := range drive.DueGarbage(v, v.Time) {
 			if tiers[g.Tier] == nil || refusals[g.Tier] != nil {
 				skipped = cmp.Or(skipped, refusals[g.Tier])

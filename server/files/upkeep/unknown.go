@@ -64,7 +64,7 @@ func (s *scrub) handleUnknown(ctx context.Context, number uint64) error {
 	if err != nil {
 		return err
 	}
-	return s.latest(ctx, s.caller, func(v *command.Reading) error {
+	return s.latest(ctx, s.caller, func(v *command.ReadView) error {
 		if u.finding.State == "salvaged" {
 			u.finding.Files = filesOf(v, number)
 			u.finding.Detail = describeSalvaged(v, u)
@@ -83,7 +83,7 @@ func (s *scrub) handleVanished(ctx context.Context, number uint64) error {
 		return err
 	}
 	finding := &pb.ScrubFinding{Object: drive.ObjectKey(number), State: "unknown", Detail: "it is newer than the backup, but " + filestore.Missing}
-	if err := s.latest(ctx, s.caller, func(v *command.Reading) error {
+	if err := s.latest(ctx, s.caller, func(v *command.ReadView) error {
 		if _, path, ok := drive.FindLost(v, number); ok && mayRead(v, path) {
 			finding.Files = []string{path}
 		}
@@ -122,7 +122,7 @@ type unknown struct {
 
 // lookUp adds what the state knows about an object.
 func (s *scrub) lookUp(ctx context.Context, u *unknown) error {
-	return s.latest(ctx, s.caller, func(v *command.Reading) error {
+	return s.latest(ctx, s.caller, func(v *command.ReadView) error {
 		u.record, u.known = drive.FindObject(v, u.number)
 		version, path, lost := drive.FindLost(v, u.number)
 		if u.lost = lost; lost {
@@ -138,7 +138,7 @@ func (s *scrub) lookUp(ctx context.Context, u *unknown) error {
 	})
 }
 
-func describeSalvaged(v *command.Reading, u *unknown) string {
+func describeSalvaged(v *command.ReadView, u *unknown) string {
 	if u.isCopy {
 		return "a move to this tier had copied it"
 	}

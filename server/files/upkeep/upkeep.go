@@ -89,7 +89,7 @@ func (k *Keeper) countFailures(round rpc.Round) rpc.Round {
 
 // latest calls read with a state that a majority has confirmed. read must not contact a store, because an open view
 // delays a restore.
-func (k *Keeper) latest(ctx context.Context, caller command.Caller, read func(v *command.Reading) error) error {
+func (k *Keeper) latest(ctx context.Context, caller command.Caller, read func(v *command.ReadView) error) error {
 	v, err := k.backend.LatestView(ctx, caller)
 	if err != nil {
 		return err

@@ -44,7 +44,7 @@ func BenchmarkGrowth(b *testing.B) {
 				m.Apply(commands...)
 			}
 			var journal, audit []kv.Write
-			m.View(func(v *command.Reading) {
+			m.View(func(v *command.ReadView) {
 				for key, value := range v.Dump() {
 					write := kv.Write{Key: bytes.Clone(key), Value: append([]byte{}, value...)}
 					if bytes.HasPrefix(key, []byte("ledger/audit")) {

@@ -151,7 +151,7 @@ func commitAllocation(tx *command.Tx, a *funds.Allocation) *pb.AllocationRespons
 func responseFor(tx *command.Tx, a *funds.Allocation) *pb.AllocationResponse {
 	shown := funds.AllocationByID(tx, a.ID).Describe(tx, acl.NamesFor(tx, &tx.Caller, tx.Time), tx.Time)
 	if tx.Format >= funds.LinkFormat {
-		funds.RenewalsOf(tx, a.Project.Born).Describe(a.ID, shown)
+		funds.RenewalsOf(tx, a.Project.NodeID).Describe(a.ID, shown)
 	}
 	return &pb.AllocationResponse{Allocation: shown, Index: tx.Index}
 }
@@ -180,7 +180,7 @@ func findToChange(tx *command.Tx, name, projectName string) (*funds.Allocation, 
 		return nil, fault.Conflict.New("allocation %s belongs to %s, not to %s", name, a.Project.Path, fault.Quote(projectName))
 	}
 	if tx.Format >= funds.LinkFormat {
-		funds.RecordRenewals(tx, a.Project.Born)
+		funds.RecordRenewals(tx, a.Project.NodeID)
 		a, _ = funds.FindAllocation(tx, id)
 	}
 	return &a, nil

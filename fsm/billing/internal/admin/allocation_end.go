@@ -46,7 +46,7 @@ func updateAllocations(tx *command.Tx, projectRef tree.Ref) {
 		// If there are too many bills to settle at once, they are settled within an hour.
 		_, _, _ = settle.All(tx, n)
 	}
-	for _, old := range slices.Collect(funds.AllocationsOfProject(tx, projectRef.Born)) {
+	for _, old := range slices.Collect(funds.AllocationsOfProject(tx, projectRef.NodeID)) {
 		for _, owed := range old.OwesBack {
 			payOwedRemainder(tx, old.ID, owed)
 		}
@@ -67,7 +67,7 @@ func cancelAfterPaying(tx *command.Tx, a *funds.Allocation) {
 	_, _, _ = settle.All(tx, a.Project.Find(tx))
 	*a, _ = funds.FindAllocation(tx, a.ID)
 	a.KeepsRemainder = false
-	for _, earlier := range slices.Collect(funds.AllocationsOfProject(tx, a.Project.Born)) {
+	for _, earlier := range slices.Collect(funds.AllocationsOfProject(tx, a.Project.NodeID)) {
 		if earlier.Successor != a.ID || earlier.Cancelled {
 			continue
 		}
@@ -88,8 +88,8 @@ func returnCarryOver(tx *command.Tx, action string, a, earlier *funds.Allocation
 }
 
 // CancelAllocations returns the money of a project that is being removed.
-func CancelAllocations(tx *command.Tx, born uint64) {
-	for _, a := range slices.Collect(funds.AllocationsOfProject(tx, born)) {
+func CancelAllocations(tx *command.Tx, nodeID uint64) {
+	for _, a := range slices.Collect(funds.AllocationsOfProject(tx, nodeID)) {
 		if a.Due != 0 {
 			a.Cancel(tx)
 		}

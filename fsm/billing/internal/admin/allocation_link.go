@@ -64,7 +64,7 @@ func correctPredecessor(tx *command.Tx, a *funds.Allocation, renews string) erro
 		return nil
 	}
 	var refilled []funds.Allocation
-	for _, earlier := range slices.Collect(funds.AllocationsOfProject(tx, a.Project.Born)) {
+	for _, earlier := range slices.Collect(funds.AllocationsOfProject(tx, a.Project.NodeID)) {
 		if earlier.Successor != a.ID || earlier.ID == a.Predecessor {
 			continue
 		}

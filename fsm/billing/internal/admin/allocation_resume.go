@@ -13,8 +13,8 @@ import (
 // ResumeAllocations makes the renewals and sends the reminders that waited while a project was archived.
 func ResumeAllocations(tx *command.Tx, top path.Path) {
 	for _, n := range slices.Collect(tree.Subtree(tx, top, "")) {
-		if !project.IsArchived(tx, n.Path) && funds.PrepareToResume(tx, n.Born) {
-			updateAllocations(tx, tree.Ref{Path: n.Path, Born: n.Born})
+		if !project.IsArchived(tx, n.Path) && funds.PrepareToResume(tx, n.NodeID) {
+			updateAllocations(tx, tree.Ref{Path: n.Path, NodeID: n.NodeID})
 		}
 	}
 }

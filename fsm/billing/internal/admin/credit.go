@@ -119,9 +119,9 @@ func (c *crediting) findCharges(req *pb.CreditRequest) error {
 	if err != nil {
 		return err
 	}
-	for _, born := range bill.ProjectsAt(c.tx, req.Project) {
-		c.rows = append(c.rows, bill.InMonth(c.tx, born, resource.Born, req.Plan, c.month)...)
-		c.captures = append(c.captures, c.credit.CapturesFor(c.tx, born, resource.Born, c.month)...)
+	for _, nodeID := range bill.ProjectsAt(c.tx, req.Project) {
+		c.rows = append(c.rows, bill.InMonth(c.tx, nodeID, resource.NodeID, req.Plan, c.month)...)
+		c.captures = append(c.captures, c.credit.CapturesFor(c.tx, nodeID, resource.NodeID, c.month)...)
 	}
 	funds.SortCaptures(c.captures)
 	return nil

@@ -19,7 +19,7 @@ func (c *crediting) undo(req *pb.CreditRequest) error {
 	if err = cmp.Or(badProject, err); err != nil {
 		return err
 	}
-	undo, err := settle.OpenUndo(c.tx, projectNode.Born, resource.Born, c.month, c.cause)
+	undo, err := settle.OpenUndo(c.tx, projectNode.NodeID, resource.NodeID, c.month, c.cause)
 	if err != nil {
 		return err
 	}

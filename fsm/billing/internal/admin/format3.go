@@ -26,9 +26,9 @@ func writeOffFormat3(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffRespo
 	var found []bill.Bill
 	at, _ := path.Parse(req.Project)
 	if n := tree.Find(tx, at); n != nil {
-		found = slices.Collect(bill.Table.Between(tx, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born, Resource: resource.Born}}, schema.BillKey{
+		found = slices.Collect(bill.Table.Between(tx, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: n.NodeID, Resource: resource.NodeID}}, schema.BillKey{
 			Month:          month,
-			ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born, Resource: resource.Born + 1},
+			ProjectPlanKey: schema.ProjectPlanKey{Project: n.NodeID, Resource: resource.NodeID + 1},
 		}))
 	}
 	res := &pb.WriteOffResponse{Index: tx.Index}

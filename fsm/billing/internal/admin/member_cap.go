@@ -94,7 +94,7 @@ func setMemberCap(tx *command.Tx, req *pb.SetMemberCapRequest) (*pb.SetMemberCap
 	if err != nil {
 		return nil, err
 	}
-	caps, exist := funds.Caps.Get(tx, schema.NodeID(projectNode.Born))
+	caps, exist := funds.Caps.Get(tx, schema.NodeID(projectNode.NodeID))
 	if !exist {
 		if caps, err = newCaps(tx, projectNode, req.Asset); err != nil {
 			return nil, err
@@ -145,13 +145,13 @@ func newCaps(tx *command.Tx, projectNode *tree.Node, asset string) (funds.Projec
 	}
 	scale, err := ledger.FindScale(tx, asset)
 	// The start is rounded down, because the times of usage records are whole milliseconds.
-	return funds.ProjectCaps{Project: projectNode.Born, Asset: asset, Scale: scale, Start: tx.Time - tx.Time%schema.Millisecond}, err
+	return funds.ProjectCaps{Project: projectNode.NodeID, Asset: asset, Scale: scale, Start: tx.Time - tx.Time%schema.Millisecond}, err
 }
 
 // assetsOfFunds returns the assets of the present and future funds of the nearest project that has any.
 func assetsOfFunds(r kv.Reader, projectPath path.Path, now int64) (assets []string) {
 	for ; tree.IsProject(projectPath) && len(assets) == 0; projectPath = projectPath.Parent() {
-		for a := range funds.AllocationsOfProject(r, tree.RefTo(r, projectPath).Born) {
+		for a := range funds.AllocationsOfProject(r, tree.RefTo(r, projectPath).NodeID) {
 			if max(a.Start, now) < a.End {
 				assets = append(assets, a.Asset)
 			}
@@ -171,7 +171,7 @@ func setException(tx *command.Tx, projectNode *tree.Node, member string, limit f
 	if !funds.IsMemberOf(tx, p, projectNode.Path) || !acl.MayOne(tx, &tx.Caller, tx.Time, command.View)(p) {
 		return notAMember(p, projectNode.Path)
 	}
-	u := funds.MemberUseAt(tx, funds.MemberKey{Project: projectNode.Born, Member: tree.Find(tx, p).Born})
+	u := funds.MemberUseAt(tx, funds.MemberKey{Project: projectNode.NodeID, Member: tree.Find(tx, p).NodeID})
 	u.HasException, u.Exception = true, limit
 	funds.MemberUses.Put(tx.Tx, u)
 	return nil
@@ -190,16 +190,16 @@ func removeMemberCap(tx *command.Tx, req *pb.RemoveMemberCapRequest) (*pb.Remove
 	if err != nil {
 		return nil, err
 	}
-	if funds.Caps.Ref(tx, schema.NodeID(projectNode.Born)) == nil {
+	if funds.Caps.Ref(tx, schema.NodeID(projectNode.NodeID)) == nil {
 		return nil, fault.NotFound.New("%s has no member caps", projectNode.Path).With("path", string(projectNode.Path))
 	}
 	if req.Member == "" {
-		funds.DropCaps(tx, projectNode.Born)
-		meter.ForgetRecount(tx, projectNode.Born)
+		funds.DropCaps(tx, projectNode.NodeID)
+		meter.ForgetRecount(tx, projectNode.NodeID)
 		return &pb.RemoveMemberCapResponse{Index: tx.Index}, nil
 	}
 	p, _ := identity.ParsePrincipal(req.Member)
-	u := funds.MemberUseAt(tx, funds.MemberKey{Project: projectNode.Born, Member: tree.RefTo(tx, p).Born})
+	u := funds.MemberUseAt(tx, funds.MemberKey{Project: projectNode.NodeID, Member: tree.RefTo(tx, p).NodeID})
 	if !u.HasException || !acl.MayOne(tx, &tx.Caller, tx.Time, command.View)(p) {
 		return nil, fault.NotFound.New("%s has no individual cap in %s: to exempt a member from the default cap, set their cap to unlimited",
 			p, projectNode.Path).With("path", string(p))
@@ -219,18 +219,18 @@ func maySeeMemberCaps(_ kv.Reader, req *pb.MemberCapsRequest) ([]command.Need, e
 	return capNeeds(command.Read, req.Project, req.Member)
 }
 
-func listMemberCaps(v *command.Reading, req *pb.MemberCapsRequest) (*pb.MemberCapsResponse, error) {
+func listMemberCaps(v *command.ReadView, req *pb.MemberCapsRequest) (*pb.MemberCapsResponse, error) {
 	projectNode, err := findCapProject(v, req.Project)
 	if err != nil {
 		return nil, err
 	}
 	only, err := memberToList(v, projectNode.Path, req.Member)
-	caps := funds.Caps.Ref(v, schema.NodeID(projectNode.Born))
+	caps := funds.Caps.Ref(v, schema.NodeID(projectNode.NodeID))
 	if err != nil || caps == nil {
 		return &pb.MemberCapsResponse{}, err
 	}
 	res := &pb.MemberCapsResponse{DefaultCap: caps.Standard.Format(caps.Scale), Asset: caps.Asset, StartUnixNanos: caps.Start}
-	res.Counting = meter.IsRecounting(v, projectNode.Born)
+	res.Counting = meter.IsRecounting(v, projectNode.NodeID)
 	managers := notify.Manager(v, projectNode.Path)
 	if only != "" {
 		res.Members = append(res.Members, caps.Describe(v, only, managers))
@@ -252,7 +252,7 @@ func listMemberCaps(v *command.Reading, req *pb.MemberCapsRequest) (*pb.MemberCa
 }
 
 // memberToList returns the one member to list, or "" for all. A member without Admin sees only their own cap.
-func memberToList(v *command.Reading, projectPath path.Path, asked string) (path.Path, error) {
+func memberToList(v *command.ReadView, projectPath path.Path, asked string) (path.Path, error) {
 	caller := v.Caller.Principal
 	onlyOwn := funds.IsMemberOf(v, caller, projectPath) && !acl.MayOne(v, &v.Caller, v.Time, command.Admin)(projectPath)
 	p, _ := identity.ParsePrincipal(asked)

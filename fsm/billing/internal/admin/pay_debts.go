@@ -149,7 +149,7 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 	mayRead := acl.MayOne(tx, &tx.Caller, tx.Time, command.Read)
 	var otherAsset string
 	for n := range tree.Subtree(tx, top, "") {
-		for _, b := range bill.OfProject(tx, n.Born) {
+		for _, b := range bill.OfProject(tx, n.NodeID) {
 			isSettled := b.Next == 0 // no further settlement is scheduled
 			switch {
 			case isSettled || !mayRead(n.Path):

@@ -157,11 +157,11 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 	if n == nil { // the caller is an operator
 		return nil, command.NotFound(resource)
 	}
-	next.ID.Resource = n.Born
+	next.ID.Resource = n.NodeID
 	if err := next.SetRevenue(tx, req.Plan.Revenue); err != nil {
 		return nil, err
 	}
-	versions := plan.VersionsOf(tx, n.Born, next.ID.Name)
+	versions := plan.VersionsOf(tx, n.NodeID, next.ID.Name)
 	if err := checkLastVersion(req, versions); err != nil {
 		return nil, err
 	}
@@ -171,7 +171,7 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 	put := &next
 	switch {
 	case len(versions) == 0:
-		if err := checkPlanLimit(tx, resource, n.Born); err != nil {
+		if err := checkPlanLimit(tx, resource, n.NodeID); err != nil {
 			return nil, err
 		}
 		next.Number = versions.NextNumber(tx, next.ID)
@@ -210,10 +210,10 @@ func checkLastVersion(req *pb.PutPlanRequest, versions plan.Versions) error {
 // change.
 const keptDigitsFormat = 7
 
-func checkPlanLimit(r kv.Reader, resource path.Path, born uint64) error {
+func checkPlanLimit(r kv.Reader, resource path.Path, nodeID uint64) error {
 	count, previousName := 0, ""
-	for version := range plan.Table.From(r, plan.ID{Resource: born}) {
-		if version.ID.Resource != born {
+	for version := range plan.Table.From(r, plan.ID{Resource: nodeID}) {
+		if version.ID.Resource != nodeID {
 			break
 		}
 		if version.ID.Name != previousName {
@@ -260,7 +260,7 @@ func parsePlanCursor(req *pb.PlansRequest) (after plan.ID, err error) {
 	return after, command.BadCursor(req.Cursor)
 }
 
-func listPlans(v *command.Reading, req *pb.PlansRequest) (*pb.PlansResponse, error) {
+func listPlans(v *command.ReadView, req *pb.PlansRequest) (*pb.PlansResponse, error) {
 	limit, _ := command.Lines(req.Limit)
 	resource, _ := schema.ParseResource(req.Resource)
 	n := tree.Find(v, resource)
@@ -268,12 +268,12 @@ func listPlans(v *command.Reading, req *pb.PlansRequest) (*pb.PlansResponse, err
 		return nil, command.NotFound(resource)
 	}
 	after, _ := parsePlanCursor(req)
-	after.Resource = n.Born
+	after.Resource = n.NodeID
 	res := &pb.PlansResponse{}
 	names := acl.NamesFor(v, &v.Caller, v.Time)
 	var last plan.ID
 	for version := range plan.Table.From(v, after) {
-		if version.ID.Resource != n.Born || req.Name != "" && version.ID.Name != req.Name {
+		if version.ID.Resource != n.NodeID || req.Name != "" && version.ID.Name != req.Name {
 			break
 		}
 		if len(res.Plans) == limit {

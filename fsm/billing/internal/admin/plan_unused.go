@@ -48,12 +48,12 @@ func hasCorrectedPrice(r kv.Reader, version *plan.Version) bool {
 // hasAdmittedWork reports whether work was allowed to start at the plan's prices, and has not reported its usage yet.
 // That includes money that is reserved for an external scheduler (an allowance).
 func hasAdmittedWork(tx *command.Tx, resource *tree.Node, planName string) bool {
-	connector, _ := funds.Connectors.Get(tx, schema.NodeID(resource.Born))
+	connector, _ := funds.Connectors.Get(tx, schema.NodeID(resource.NodeID))
 	if connector.Plan == planName && len(funds.AllowancesAt(tx, resource.Path)) > 0 {
 		return true
 	}
 	for _, h := range tx.Hooks {
-		if h.PlanInUse != nil && h.PlanInUse(tx, resource.Path, resource.Born, planName) {
+		if h.PlanInUse != nil && h.PlanInUse(tx, resource.Path, resource.NodeID, planName) {
 			return true
 		}
 	}

@@ -39,7 +39,7 @@ func withdrawPlan(tx *command.Tx, req *pb.WithdrawPlanRequest) (*pb.WithdrawPlan
 	if err != nil {
 		return nil, err
 	}
-	versions := plan.VersionsOf(tx, resource.Born, req.Name)
+	versions := plan.VersionsOf(tx, resource.NodeID, req.Name)
 	at := versions.IndexOf(req.Version)
 	if at < 0 {
 		return nil, plan.VersionNotFound(req.Resource, req.Name, req.Version)

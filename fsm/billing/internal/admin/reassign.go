@@ -46,7 +46,7 @@ func noteReassign(req *pb.ReassignRequest) *command.Note {
 	return schema.NoteAbout(what, req.Project, req.Resource)
 }
 
-func previewReassign(v *command.Reading, req *pb.ReassignRequest) (*pb.ReassignResponse, error) {
+func previewReassign(v *command.ReadView, req *pb.ReassignRequest) (*pb.ReassignResponse, error) {
 	trial := v.Trial(system.CurrentFormat(v))
 	res, err := reassign(trial, req)
 	if err == nil {

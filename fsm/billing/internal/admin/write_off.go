@@ -49,12 +49,12 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 		projects = bill.FormerProjectsAt(tx, at)
 	}
 	if n := tree.Find(tx, at); n != nil {
-		projects = append(projects, n.Born)
+		projects = append(projects, n.NodeID)
 	}
 	cause := &posting.Cause{Reason: req.Reason}
 	res := &pb.WriteOffResponse{Index: tx.Index}
-	for _, born := range projects {
-		for _, b := range bill.InMonth(tx, born, resource.Born, req.Plan, month) {
+	for _, nodeID := range projects {
+		for _, b := range bill.InMonth(tx, nodeID, resource.NodeID, req.Plan, month) {
 			for _, d := range changeWriteOff(tx, &b, req, cause) {
 				res.Bills = append(res.Bills, &pb.WrittenOff{
 					Plan:   b.Key.Plan,

@@ -10,7 +10,7 @@ import (
 	"acquired/fsm/tree"
 )
 
-// This file looks up bills. It identifies projects and resources by their Born. A Born is the unique id of a node of
+// This file looks up bills. It identifies projects and resources by their NodeID. A NodeID is the unique id of a node of
 // the tree, which a later node with the same path does not share.
 
 // OfProject returns the bills of a project, oldest first.
@@ -36,33 +36,33 @@ func Find(r kv.Reader, project, resource, plan string, month int64) (keys []sche
 	if err != nil {
 		return nil, err
 	}
-	for _, b := range InMonth(r, projectNode.Born, resourceNode.Born, plan, month) {
+	for _, b := range InMonth(r, projectNode.NodeID, resourceNode.NodeID, plan, month) {
 		keys = append(keys, b.Key)
 	}
 	return keys, nil
 }
 
-// ProjectsAt returns the Born of the project at a path or, if there is none, of the removed projects
+// ProjectsAt returns the NodeID of the project at a path or, if there is none, of the removed projects
 // with bills that had the path.
 func ProjectsAt(r kv.Reader, project string) []uint64 {
 	p, _ := path.Parse(project)
 	if n := tree.Find(r, p); n != nil {
-		return []uint64{n.Born}
+		return []uint64{n.NodeID}
 	}
 	return FormerProjectsAt(r, p)
 }
 
-// FormerProjectsAt returns the Born of each removed project that had a path and has bills.
+// FormerProjectsAt returns the NodeID of each removed project that had a path and has bills.
 func FormerProjectsAt(r kv.Reader, p path.Path) (found []uint64) {
-	for born, at := range RemovedProjects(r, 0) {
+	for nodeID, at := range RemovedProjects(r, 0) {
 		if at == p {
-			found = append(found, born)
+			found = append(found, nodeID)
 		}
 	}
 	return found
 }
 
-// RemovedProjects returns the Born and the path of the removed projects that have bills, from first on.
+// RemovedProjects returns the NodeID and the path of the removed projects that have bills, from first on.
 // It reads one bill of each project.
 func RemovedProjects(r kv.Reader, first uint64) iter.Seq2[uint64, path.Path] {
 	return func(yield func(uint64, path.Path) bool) {

@@ -166,11 +166,11 @@ func (b *Bill) Currency(shares []LineUsage) (asset string, scale uint8) {
 func OverdueFormat3(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month int64, ok bool) {
 	p, used := tree.RefTo(r, of), tree.RefTo(r, resource)
 	last, _ := calendar.Month(endedBefore)
-	for b := range Table.Between(r, schema.FirstBillKey(p.Born, 0), schema.FirstBillKey(p.Born, last)) {
-		if b.Key.Resource != used.Born || b.HasPayer() && b.Next == 0 { // a bill is settled until it is even
+	for b := range Table.Between(r, schema.FirstBillKey(p.NodeID, 0), schema.FirstBillKey(p.NodeID, last)) {
+		if b.Key.Resource != used.NodeID || b.HasPayer() && b.Next == 0 { // a bill is settled until it is even
 			continue
 		}
-		versions := plan.VersionsOf(r, used.Born, b.Key.Plan)
+		versions := plan.VersionsOf(r, used.NodeID, b.Key.Plan)
 		if b.HasPayer() {
 			if b.Outstanding(schema.ClampToAmount(b.Payable(r, versions, now)).Big()).Sign() > 0 {
 				return b.Key.Month, true

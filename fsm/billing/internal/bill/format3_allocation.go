@@ -119,7 +119,7 @@ func (b *Bill) refundAllocations(tx *command.Tx, versions plan.Versions) {
 // captureAllowance pays up to an amount of the bill from the allowance's holds that match. It calls
 // paid for each payment, and returns the rest.
 func (b *Bill) captureAllowance(tx *command.Tx, amount money.Amount, matches func(*funds.Hold) bool, paid func(*funds.Hold, money.Amount)) money.Amount {
-	a, ok := funds.Allowances.Get(tx, funds.AllowanceKey{Project: tree.RefTo(tx, b.Of).Born, Resource: b.Key.Resource})
+	a, ok := funds.Allowances.Get(tx, funds.AllowanceKey{Project: tree.RefTo(tx, b.Of).NodeID, Resource: b.Key.Resource})
 	if !ok || a.Asset != b.Payer.Asset || !schema.IsSameNode(tx, b.ProjectPath, b.Key.Project) {
 		return amount
 	}
@@ -166,7 +166,7 @@ func (b *Bill) captureFromPayers(tx *command.Tx, amount money.Amount) money.Amou
 func AddUpBillsFormat3(r kv.Reader, state *funds.AllowanceState) {
 	month, _ := calendar.Month(state.Now)
 	for n := range tree.Subtree(r, state.ProjectPath, "") {
-		for b := range Table.Between(r, schema.FirstBillKey(n.Born, 0), schema.FirstBillKey(n.Born+1, 0)) {
+		for b := range Table.Between(r, schema.FirstBillKey(n.NodeID, 0), schema.FirstBillKey(n.NodeID+1, 0)) {
 			var due money.Amount
 			if b.Next != 0 {
 				versions := plan.VersionsOf(r, b.Key.Resource, b.Key.Plan)

@@ -66,7 +66,7 @@ func (b *Bill) AssignPayer(r kv.Reader, versions plan.Versions, now int64) bool 
 		if !funded || own.Payer().Asset == "" && !slices.ContainsFunc(own.Allocations(), inTime) {
 			return false
 		}
-		b.SetPayer(own.Of, own.BillPayer())
+		b.SetPayer(own.Project, own.BillPayer())
 	}
 	if !schema.IsSameNode(r, b.ProjectPath, b.Key.Project) || !schema.IsSameNode(r, b.ResourcePath, b.Key.Resource) {
 		return false
@@ -81,9 +81,9 @@ func (b *Bill) AssignPayer(r kv.Reader, versions plan.Versions, now int64) bool 
 	}
 	switch allocated := own.AllocationsIn(b.Payer.Asset); {
 	case current.Payer().Asset == b.Payer.Asset:
-		b.SetPayer(current.Of, current.Payer())
+		b.SetPayer(current.Project, current.Payer())
 	case len(allocated) > 0:
-		b.SetPayer(own.Of, project.Payer{Asset: allocated[0].Asset, Scale: allocated[0].Scale})
+		b.SetPayer(own.Project, project.Payer{Asset: allocated[0].Asset, Scale: allocated[0].Scale})
 	default:
 		return false
 	}

@@ -2,7 +2,7 @@ package bill
 
 import "acquired/fsm/core/kv"
 
-// OldestScheduled maps the unique id (Born) of each project to the month of its oldest bill that awaits settlement.
+// OldestScheduled maps the unique id (NodeID) of each project to the month of its oldest bill that awaits settlement.
 // Projects without such a bill are absent. It lets a list of all projects skip their years of settled bills.
 type OldestScheduled map[uint64]int64
 

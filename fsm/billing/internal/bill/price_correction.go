@@ -30,7 +30,7 @@ type Repricing struct {
 	Resource     uint64
 	Plan, Metric string
 	From, Until  int64
-	// Next is the id (Born) of the first project that still has the old price. Projects are processed in order of id.
+	// Next is the id (NodeID) of the first project that still has the old price. Projects are processed in order of id.
 	Next uint64
 	// Reason is empty before format 5.
 	Reason string

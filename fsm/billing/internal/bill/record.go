@@ -15,7 +15,7 @@ import (
 
 // This file defines the stored usage record. A plan's metrics turn each record into quantities: sums and maxima go on
 // the project's bill for a month, and gauges set a level that accrues over time. Records with the same project, plan,
-// instance and labels form a series. A Born is the unique id of a node of the tree.
+// instance and labels form a series. A NodeID is the unique id of a node of the tree.
 
 // Record is usage that was counted.
 type Record struct {
@@ -52,7 +52,7 @@ type Record struct {
 	// Item tells apart the items (the separately paid portions) of the bill that have the same days. It is 0 before
 	// format 5.
 	Item uint32
-	// Person is the Born of the principal that had the consumer's name when the usage began, or 0.
+	// Person is the NodeID of the principal that had the consumer's name when the usage began, or 0.
 	// It is only set if the plan has a sum.
 	Person uint64
 	// Prepaid means that the command that counted the record also paid for it.

@@ -16,7 +16,7 @@ import (
 
 // SentByCaller reports whether the caller submitted the record. It returns false for a caller whose API key is limited
 // to certain paths, even if the owner of that key submitted the record.
-func (r *Record) SentByCaller(v *command.Reading) bool {
+func (r *Record) SentByCaller(v *command.ReadView) bool {
 	if identity.LimitsOf(v, &v.Caller).HasPaths() {
 		return false
 	}

@@ -16,7 +16,7 @@ func (m *ImportedMonth) fields(f kv.Fields) kv.Fields {
 	return f.Uint(&m.Key.Resource).Int(&m.Key.Month, &m.KeptUntil)
 }
 
-// ResourceMonth has the unique id (Born) of a resource, and the start of a month.
+// ResourceMonth has the unique id (NodeID) of a resource, and the start of a month.
 type ResourceMonth struct {
 	Resource uint64
 	Month    int64

@@ -36,7 +36,7 @@ func (s *Series) IsOfQueue() bool { return strings.HasPrefix(s.Instance, "/queue
 
 // MovedTo returns the series in another project, without its id.
 func (s Series) MovedTo(to *tree.Node) *Series {
-	s.Project, s.ProjectPath = to.Born, to.Path
+	s.Project, s.ProjectPath = to.NodeID, to.Path
 	return &s
 }
 
@@ -46,7 +46,7 @@ type SeriesID [16]byte
 // AppendKey implements kv.Key.
 func (id SeriesID) AppendKey(b []byte) []byte { return append(b, id[:]...) }
 
-// SeriesNames identify a series. Project and Resource are the unique ids (Born) of their nodes. Consumer is the name of
+// SeriesNames identify a series. Project and Resource are the unique ids (NodeID) of their nodes. Consumer is the name of
 // the user as the provider reports it, such as a login.
 type SeriesNames struct {
 	Project, Resource               uint64

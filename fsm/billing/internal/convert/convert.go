@@ -120,7 +120,7 @@ func sourceOf(r kv.Reader, key schema.BillKey, part *format4.FundedPart, by bill
 		}
 		return namedSource(r, by.Account, part.Funds.Asset)
 	}
-	if by.Of == part.Funds.Of && slices.Contains(part.Funds.Accounts, by.Account) {
+	if by.Of == part.Funds.Project && slices.Contains(part.Funds.Accounts, by.Account) {
 		return (&item.Funds{Snapshot: part.Funds}).Payer()
 	}
 	for _, payer := range project.OwnPayers(r, by.Of.Path) {
@@ -128,7 +128,7 @@ func sourceOf(r kv.Reader, key schema.BillKey, part *format4.FundedPart, by bill
 			return item.PayerSource(by.Of, &payer)
 		}
 	}
-	return item.PayerSource(by.Of, &project.Payer{Accounts: []project.Paying{by.Account}, Asset: part.Funds.Asset, Most: money.Max})
+	return item.PayerSource(by.Of, &project.Payer{Accounts: []project.Paying{by.Account}, Asset: part.Funds.Asset, MonthlyBudget: money.Max})
 }
 
 func namedSource(r kv.Reader, account project.Paying, asset string) fill.Source {

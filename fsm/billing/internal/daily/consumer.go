@@ -10,12 +10,12 @@ import (
 )
 
 // This file stores who the daily sums of usage belong to. A consumer is the user name that a usage record reports, such
-// as a login, and a person is the principal behind that name, identified by its unique id (Born). The sums store
+// as a login, and a person is the principal behind that name, identified by its unique id (NodeID). The sums store
 // neither name: they refer to a label, which holds the consumer's name, and to the person's id.
 
 // Consumer identifies the user of a row's usage. It is zero for records without a consumer.
 type Consumer struct {
-	// Person is the Born of the principal that had the name when the usage began, or 0.
+	// Person is the NodeID of the principal that had the name when the usage began, or 0.
 	Person uint64
 	// Label stands for the name as the record has it.
 	Label command.ID
@@ -40,9 +40,9 @@ func (l *label) fields(f kv.Fields) kv.Fields {
 }
 
 var (
-	// persons stores the path of each person, because the tree cannot find a node by its Born alone.
+	// persons stores the path of each person, because the tree cannot find a node by its NodeID alone.
 	persons = kv.NewTable(&schema.Tables, "usage/person", (*tree.Ref).Fields,
-		func(person tree.Ref) schema.NodeID { return schema.NodeID(person.Born) }, 0).Filtered()
+		func(person tree.Ref) schema.NodeID { return schema.NodeID(person.NodeID) }, 0).Filtered()
 
 	labels = kv.NewTable(&schema.Tables, "usage/label", (*label).fields,
 		func(l label) bill.ConsumerID { return l.key }, 0).Filtered()
@@ -67,13 +67,13 @@ func (c Consumer) HeldName(r kv.Reader) bill.HeldName {
 }
 
 // Person returns a reference to the person of a record or a row.
-func Person(r kv.Reader, born uint64) tree.Ref {
-	person, _ := persons.Get(r, schema.NodeID(born))
+func Person(r kv.Reader, nodeID uint64) tree.Ref {
+	person, _ := persons.Get(r, schema.NodeID(nodeID))
 	return person
 }
 
 func storePerson(tx *command.Tx, person tree.Ref) {
-	if person.Born != 0 && persons.Ref(tx, schema.NodeID(person.Born)) == nil {
+	if person.NodeID != 0 && persons.Ref(tx, schema.NodeID(person.NodeID)) == nil {
 		persons.Insert(tx.Tx, person)
 	}
 }

@@ -55,7 +55,7 @@ func (w *Writer) Flush(tx *command.Tx) {
 
 // Add sets the person of a record, and adds the record to the sums. The caller stores it.
 func (w *Writer) Add(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record, person tree.Ref) {
-	r.Person = person.Born
+	r.Person = person.NodeID
 	consumer := w.storeConsumer(tx, s, r)
 	consumerRow := w.loadRow(tx, rowID{Rows, Key{Group: groupOf(s, r), Consumer: consumer}})
 	if len(consumerRow.days) == 0 {

@@ -54,18 +54,18 @@ func (n *Names) PersonOfRow(c Consumer) tree.Ref {
 }
 
 // Person returns a reference to the person of a row.
-func (n *Names) Person(born uint64) tree.Ref {
-	found, ok := n.persons[born]
+func (n *Names) Person(nodeID uint64) tree.Ref {
+	found, ok := n.persons[nodeID]
 	if ok {
 		return found
 	}
-	found = Person(n.r, born)
-	n.persons[born] = found
+	found = Person(n.r, nodeID)
+	n.persons[nodeID] = found
 	if len(n.persons) != manyNames {
 		return found
 	}
 	for person := range persons.All(n.r) {
-		n.persons[person.Born] = person
+		n.persons[person.NodeID] = person
 		if len(n.persons) == maxScannedNames {
 			break
 		}

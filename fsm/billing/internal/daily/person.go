@@ -14,7 +14,7 @@ import (
 // This file determines which person some usage belongs to. A usage record reports a consumer name, such as a login, and
 // that name can pass from one person to another. Usage that was counted without a person belongs to the principal that
 // held the name at the time. Before Format, changes of holder were not recorded, so usage that was charged then ("old
-// usage") never belongs to a principal that was created later. A principal's Born is the unique id of its node.
+// usage") never belongs to a principal that was created later. A principal's NodeID is the unique id of its node.
 
 // WhoseRow returns the consumer of a row.
 func (n *Names) WhoseRow(consumer Consumer) past.Reported {
@@ -73,16 +73,16 @@ func oldUsageOf(r kv.Reader, s *bill.Series, record *bill.Record) oldUsage {
 	return oldUsage{}
 }
 
-// mayBelongTo reports whether the principal with a Born already existed when the old usage was first counted.
+// mayBelongTo reports whether the principal with a NodeID already existed when the old usage was first counted.
 // It also returns true if there is no old usage.
-func (old oldUsage) mayBelongTo(born uint64) bool {
-	return old.index == 0 || tree.IndexOfBirth(born) <= old.index
+func (old oldUsage) mayBelongTo(nodeID uint64) bool {
+	return old.index == 0 || tree.IndexOfBirth(nodeID) <= old.index
 }
 
 // holderInHistory returns the principal that had a path at both the start and the end of the usage, or a
 // zero Ref. It always returns a zero Ref in a command, because only queries can read the history.
 func (old oldUsage) holderInHistory(r kv.Reader, p path.Path) tree.Ref {
-	query, isQuery := r.(*command.Reading)
+	query, isQuery := r.(*command.ReadView)
 	if !isQuery {
 		return tree.Ref{}
 	}
@@ -96,16 +96,16 @@ func (old oldUsage) holderInHistory(r kv.Reader, p path.Path) tree.Ref {
 // belongsToPredecessor reports whether the usage is known to belong to an earlier holder of the user's path.
 // Being created later is not enough, because a user may run jobs before first logging in.
 func (old oldUsage) belongsToPredecessor(r kv.Reader, user tree.Ref, name string) bool {
-	query, isQuery := r.(*command.Reading)
-	if !isQuery || old.mayBelongTo(user.Born) {
+	query, isQuery := r.(*command.ReadView)
+	if !isQuery || old.mayBelongTo(user.NodeID) {
 		return false
 	}
 	userPath := path.Path(name)
 	if !tenure.IsPath(name) {
 		userPath = user.Path.Parent() + "/" + userPath
 	}
-	holderAtTheTime := past.At(query, userPath, old.first).Born
-	return holderAtTheTime != 0 && holderAtTheTime != user.Born
+	holderAtTheTime := past.At(query, userPath, old.first).NodeID
+	return holderAtTheTime != 0 && holderAtTheTime != user.NodeID
 }
 
 // resolveConsumer finds the principal that held a name. The result has no Person if the old usage cannot be theirs.
@@ -116,7 +116,7 @@ func resolveConsumer(r kv.Reader, name bill.HeldName, old oldUsage) past.Reporte
 	if old.index != 0 && tenure.IsPath(name.Name) {
 		holder = old.holderInHistory(r, path.Path(name.Name))
 	}
-	if old.mayBelongTo(holder.Born) {
+	if old.mayBelongTo(holder.NodeID) {
 		reported.Person = holder
 	}
 	return reported

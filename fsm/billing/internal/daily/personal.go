@@ -34,7 +34,7 @@ func eraseLabel(tx *command.Tx, p *personal.Person, l *label) bool {
 }
 
 func ownsSeries(r kv.Reader, p *personal.Person, s *bill.Series) bool {
-	return past.MayName(p, s.Consumer) && WhoseSeries(r, s).Person.Born == p.ID
+	return past.MayName(p, s.Consumer) && WhoseSeries(r, s).Person.NodeID == p.ID
 }
 
 func exportSeries(_ kv.Reader, _ *personal.Person, s *bill.Series, out *personal.Record) {
@@ -54,7 +54,7 @@ func ownsRow(r kv.Reader, p *personal.Person, row *Row) bool {
 		return row.Key.Person == p.ID
 	}
 	l, _ := labelsByID.Get(r, row.Key.Label)
-	return past.MayName(p, l.Name) && resolveConsumer(r, l.HeldName, l.old).Person.Born == p.ID
+	return past.MayName(p, l.Name) && resolveConsumer(r, l.HeldName, l.old).Person.NodeID == p.ID
 }
 
 func exportRow(r kv.Reader, _ *personal.Person, row *Row, out *personal.Record) {

@@ -110,7 +110,7 @@ func (d *draft) payWithoutBudget(it *Item, source, j int, amount *big.Int) {
 		paid = d.Released.withdraw(from.Accounts[j], amount)
 	}
 	for i, hold := range d.Holds {
-		if hold.Owner != from.Of.Born || hold.Account != from.Accounts[j] {
+		if hold.Owner != from.Of.NodeID || hold.Account != from.Accounts[j] {
 			continue
 		}
 		part := schema.Min(hold.Amount, schema.Sub(amount, paid))

@@ -27,7 +27,7 @@ type Money struct {
 // It pays before free money, and needs no budget.
 type Hold struct {
 	Name string
-	// Owner is the unique id (Born) of the project.
+	// Owner is the unique id (NodeID) of the project.
 	Owner   uint64
 	Account project.Paying
 	Amount  *big.Int
@@ -75,7 +75,7 @@ type Budgets []Budget
 // Spend counts a payment by an account of a source, or takes it back if the amount is negative.
 func (all Budgets) Spend(by *Source, account project.Paying, amount *big.Int) {
 	for i, b := range all {
-		isSameOwner := by.Kind == Payer && by.Of.Born == b.Payer.Of.Born && by.Asset == b.Payer.Asset
+		isSameOwner := by.Kind == Payer && by.Of.NodeID == b.Payer.Of.NodeID && by.Asset == b.Payer.Asset
 		if isSameOwner && (b.IsShared || slices.Contains(b.Payer.Accounts, account)) {
 			all[i].Left = schema.Sub(b.Left, amount)
 		}

@@ -18,7 +18,7 @@ func (st *State) takeFromAllowance(tx *command.Tx, of tree.Ref, by bill.PaidBy, 
 	if amount.IsZero() {
 		return taken
 	}
-	a, ok := funds.Allowances.Get(tx, funds.AllowanceKey{Project: of.Born, Resource: st.Bill.Key.Resource})
+	a, ok := funds.Allowances.Get(tx, funds.AllowanceKey{Project: of.NodeID, Resource: st.Bill.Key.Resource})
 	if !ok {
 		return taken
 	}
@@ -34,7 +34,7 @@ func (st *State) takeFromAllowance(tx *command.Tx, of tree.Ref, by bill.PaidBy, 
 		if p.Budget.Payer != "" { // it counted for the month of the reservation, and now for that of the usage
 			funds.MonthlyBudget{BudgetKey: p.Budget, Asset: asset}.Unspend(tx, part)
 		}
-		if by.Of.Born != 0 {
+		if by.Of.NodeID != 0 {
 			funds.BudgetAt(by.Of.Path, st.Bill.Key.Month, asset).Spend(tx, part)
 		}
 	}
@@ -51,7 +51,7 @@ func (st *State) AllowanceShare(state *funds.AllowanceState) (due, paid *big.Int
 	due, paid = new(big.Int), new(big.Int)
 	for _, i := range st.OldestFirst() {
 		p := &st.Parts[i]
-		if p.Funds.Of.Born != state.Key.Project || p.Funds.Asset != state.Asset {
+		if p.Funds.Project.NodeID != state.Key.Project || p.Funds.Asset != state.Asset {
 			continue
 		}
 		for _, c := range p.Coverages {

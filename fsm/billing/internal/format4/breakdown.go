@@ -79,7 +79,7 @@ func (p *FundedPart) fields(f kv.Fields) kv.Fields {
 // Has reports whether the part takes usage with these funds. A change of the budget does not matter.
 func (p *FundedPart) Has(snapshot *funds.Snapshot) bool {
 	own := &p.Funds
-	return !p.Inherited && own.Of == snapshot.Of && own.Tariff == snapshot.Tariff && slices.Equal(own.Allocations, snapshot.Allocations) &&
+	return !p.Inherited && own.Project == snapshot.Project && own.Tariff == snapshot.Tariff && slices.Equal(own.Allocations, snapshot.Allocations) &&
 		slices.Equal(own.Accounts, snapshot.Accounts) && slices.Equal(own.Shares, snapshot.Shares)
 }
 
@@ -94,7 +94,7 @@ func (b *Breakdown) PartFor(snapshot funds.Snapshot, used schema.TimeRange) uint
 func (b *Breakdown) findPart(snapshot funds.Snapshot, used schema.TimeRange) uint32 {
 	i := slices.IndexFunc(b.Parts, func(p FundedPart) bool { return p.Has(&snapshot) })
 	if i < 0 && len(b.Parts) >= maxParts && !snapshot.IsEmpty() {
-		return b.findPart(funds.Snapshot{Of: snapshot.Of, Tariff: snapshot.Tariff, Scale: snapshot.Scale}, used)
+		return b.findPart(funds.Snapshot{Project: snapshot.Project, Tariff: snapshot.Tariff, Scale: snapshot.Scale}, used)
 	}
 	if i < 0 {
 		i = len(b.Parts)

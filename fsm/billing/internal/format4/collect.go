@@ -62,23 +62,23 @@ func (st *State) collectFromOwnFunds(tx *command.Tx, i int) {
 			st.CollectFromAllocation(tx, i, a.ID, st.Costs[i])
 		}
 	}
-	payer := project.Payer{Accounts: snapshot.Accounts, Asset: snapshot.Asset, Most: st.budgetOf(snapshot)}
+	payer := project.Payer{Accounts: snapshot.Accounts, Asset: snapshot.Asset, MonthlyBudget: st.budgetOf(snapshot)}
 	if len(snapshot.Shares) == 0 {
-		st.collectInTurn(tx, i, snapshot.Of, &payer, st.Costs[i])
+		st.collectInTurn(tx, i, snapshot.Project, &payer, st.Costs[i])
 		return
 	}
 	// The budget limits all shares alike, so it cannot shift a cost to the first account.
 	dues := st.Dues(i)
-	within := dues.Apportion(schema.Min(dues.Sum(), funds.Left(tx, snapshot.Of.Path, &payer, st.Bill.Key.Month).Big()))
+	within := dues.Apportion(schema.Min(dues.Sum(), funds.Left(tx, snapshot.Project.Path, &payer, st.Bill.Key.Month).Big()))
 	keepable := dues
-	if st.keepableRefunds(i, snapshot.Of, &payer, dues.Sum()).Cmp(dues.Sum()) < 0 {
+	if st.keepableRefunds(i, snapshot.Project, &payer, dues.Sum()).Cmp(dues.Sum()) < 0 {
 		// The refunds are paid first, and the budget that they free is then divided.
 		keepable = dues.Apportion(st.dueByReassignment(i))
 	}
 	for j, account := range snapshot.Accounts {
-		by := bill.PaidBy{Account: account, Of: snapshot.Of}
+		by := bill.PaidBy{Account: account, Of: snapshot.Project}
 		paid := st.keepRefund(by, keepable[j])
-		paid = schema.Add(paid, st.takeReserved(tx, i, snapshot.Of, by, schema.Sub(dues[j], paid)))
+		paid = schema.Add(paid, st.takeReserved(tx, i, snapshot.Project, by, schema.Sub(dues[j], paid)))
 		paid = schema.Add(paid, st.TakeFree(tx, i, by, schema.Min(schema.Sub(dues[j], paid), within[j])))
 		st.coverCoverage(i, j, CoverageEntry{Kind: bill.Paid, PaidBy: by, Amount: paid})
 	}
@@ -87,7 +87,7 @@ func (st *State) collectFromOwnFunds(tx *command.Tx, i int) {
 // budgetOf returns the monthly budget of the project's latest payer with the same accounts, so that
 // raising a budget pays what it held back.
 func (st *State) budgetOf(snapshot *funds.Snapshot) money.Amount {
-	if budget, ok := project.LatestBudget(st.R, snapshot.Of.Path, snapshot.Accounts, st.Now); ok {
+	if budget, ok := project.LatestBudget(st.R, snapshot.Project.Path, snapshot.Accounts, st.Now); ok {
 		return budget
 	}
 	return snapshot.Budget
@@ -149,7 +149,7 @@ func (st *State) collectFromLaterPayers(tx *command.Tx, i int) {
 		if own.HasPayer(of, &payer) || !st.IsDue(i) {
 			continue
 		}
-		payer.Most = st.budgetOf(&funds.Snapshot{Of: of, Accounts: payer.Accounts, Budget: payer.Most})
+		payer.MonthlyBudget = st.budgetOf(&funds.Snapshot{Project: of, Accounts: payer.Accounts, Budget: payer.MonthlyBudget})
 		dated, before := DatedAccounts{of, payer.Accounts, payer.From, payer.Until}, st.Dues(i).Sum()
 		limit := st.tracePart(i).mayStillPay(dated)
 		if len(payer.Shares) == 0 {
@@ -229,7 +229,7 @@ func (st *State) keepableRefunds(i int, of tree.Ref, payer *project.Payer, amoun
 		return amount
 	}
 	used := funds.BudgetAt(of.Path, st.Bill.Key.Month, payer.Asset).Used(st.R)
-	left := schema.Sub(payer.Most.Big(), used.Big())
+	left := schema.Sub(payer.MonthlyBudget.Big(), used.Big())
 	for _, r := range st.Refunds {
 		if r.Of == of && r.Asset == payer.Asset {
 			left = schema.Add(left, r.Amount)
@@ -261,7 +261,7 @@ func (st *State) TakeFree(tx *command.Tx, i int, by bill.PaidBy, amount *big.Int
 		return new(big.Int)
 	}
 	moved := st.transfer(tx, st.Purpose(false), by.Account, payee, amount)
-	if by.Of.Born != 0 {
+	if by.Of.NodeID != 0 {
 		funds.BudgetAt(by.Of.Path, st.Bill.Key.Month, asset).Spend(tx, moved)
 	}
 	return moved.Big()

@@ -38,7 +38,7 @@ func (st *State) collectInShares(tx *command.Tx, i int, of tree.Ref, payer *proj
 // sharesID identifies a payer's accounts and shares, and is never 0. Payments store it, because
 // backdating can remove the payer from its project.
 func sharesID(of tree.Ref, payer *project.Payer) uint64 {
-	text := fmt.Appendf(nil, "%d", of.Born)
+	text := fmt.Appendf(nil, "%d", of.NodeID)
 	for j, account := range payer.Accounts {
 		text = fmt.Appendf(text, " %d.%d=%d", account.ID.Index, account.ID.Counter, payer.Shares[j])
 	}

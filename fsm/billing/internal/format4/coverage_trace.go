@@ -274,7 +274,7 @@ func (t *TracedPart) mayStillPay(funds DatedAccounts) *big.Int {
 		return wholeCost
 	}
 	t.read()
-	isEndedPayer := funds.of.Born != 0 && funds.end != 0 && funds.end <= p.Used.Last
+	isEndedPayer := funds.of.NodeID != 0 && funds.end != 0 && funds.end <= p.Used.Last
 	if !t.hasRecords && p.Inherited && !isEndedPayer {
 		return wholeCost
 	}

@@ -62,7 +62,7 @@ func (st *State) inheritedUntil() int64 {
 
 func (p *FundedPart) inheritPayments(st *State, old *bill.Bill) {
 	p.Inherited = true
-	p.Funds = funds.Snapshot{Of: st.ancestor(old.Of), Tariff: plan.Tariff{Asset: old.Payer.Asset}, Scale: old.Payer.Scale, Budget: old.Payer.Most}
+	p.Funds = funds.Snapshot{Project: st.ancestor(old.Of), Tariff: plan.Tariff{Asset: old.Payer.Asset}, Scale: old.Payer.Scale, Budget: old.Payer.MonthlyBudget}
 	if st.keepsPayer(old) {
 		p.Funds.Accounts = old.Payer.Accounts
 	}
@@ -124,8 +124,8 @@ func (st *State) outlastsInheritedUsage(payer *project.Payer) bool {
 // created after the bill's own is a namesake.
 func (st *State) ancestor(of path.Path) tree.Ref {
 	ref := tree.RefTo(st.R, of)
-	if ref.Born > st.Bill.Key.Project {
-		ref.Born = 0
+	if ref.NodeID > st.Bill.Key.Project {
+		ref.NodeID = 0
 	}
 	ref.Path = of
 	return ref

@@ -23,7 +23,7 @@ func (st *State) FallsShort() bool {
 // available returns at most how much some funds could pay now.
 func (st *State) available(snapshot *funds.Snapshot) *big.Int {
 	sum := new(big.Int)
-	if a := funds.Allowances.Ref(st.R, funds.AllowanceKey{Project: snapshot.Of.Born, Resource: st.Bill.Key.Resource}); a != nil {
+	if a := funds.Allowances.Ref(st.R, funds.AllowanceKey{Project: snapshot.Project.NodeID, Resource: st.Bill.Key.Resource}); a != nil {
 		sum = a.Reservation.Held().Big()
 	}
 	for _, id := range snapshot.Allocations {
@@ -40,8 +40,8 @@ func (st *State) available(snapshot *funds.Snapshot) *big.Int {
 	if inAccounts.Sign() == 0 {
 		return sum
 	}
-	payer := project.Payer{Accounts: snapshot.Accounts, Asset: snapshot.Asset, Most: st.budgetOf(snapshot)}
-	return schema.Add(sum, schema.Min(inAccounts, funds.Left(st.R, snapshot.Of.Path, &payer, st.Bill.Key.Month).Big()))
+	payer := project.Payer{Accounts: snapshot.Accounts, Asset: snapshot.Asset, MonthlyBudget: st.budgetOf(snapshot)}
+	return schema.Add(sum, schema.Min(inAccounts, funds.Left(st.R, snapshot.Project.Path, &payer, st.Bill.Key.Month).Big()))
 }
 
 // WasCharged reports whether any usage of a bill costs money.

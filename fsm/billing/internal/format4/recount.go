@@ -203,7 +203,7 @@ func (st *State) exceedsBudget(snapshot *funds.Snapshot) bool {
 	if len(snapshot.Accounts) == 0 {
 		return false
 	}
-	used := funds.BudgetAt(snapshot.Of.Path, st.Bill.Key.Month, snapshot.Asset).Used(st.R)
+	used := funds.BudgetAt(snapshot.Project.Path, st.Bill.Key.Month, snapshot.Asset).Used(st.R)
 	return used.Cmp(st.budgetOf(snapshot)) > 0
 }
 

@@ -24,7 +24,7 @@ func (st *State) Summary() *bill.Summary {
 			sums.Credited.Add(sums.Credited, c.Total(bill.Credited))
 		}
 		if !p.Funds.IsEmpty() || p.Inherited || st.DueIn(p.Funds.Asset).Sign() == 0 {
-			sums.Payer = p.Funds.Of.Path
+			sums.Payer = p.Funds.Project.Path
 		}
 	}
 	for _, r := range st.Refunds {

@@ -29,10 +29,10 @@ type Admission struct {
 // project's security levels. It does not reveal whether the project exists.
 func (a *Admission) CheckAccess(tx *command.Tx) error {
 	projectPath := a.Project.Path
-	if a.Project.Born == 0 || !a.admitsPerson(tx) {
+	if a.Project.NodeID == 0 || !a.admitsPerson(tx) {
 		return admission.Membership.Refuse(tx, projectPath, fault.Denied.New("%s is not a member of %s", a.Person.Path, projectPath))
 	}
-	if a.Person.Born != 0 && acl.Barred(tx, a.Person, identity.Present) {
+	if a.Person.NodeID != 0 && acl.Barred(tx, a.Person, identity.Present) {
 		return admission.Membership.Refuse(tx, projectPath, fault.Denied.New("%s is disabled", a.Person.Path))
 	}
 	if err := project.CheckNotArchived(tx, projectPath); err != nil {

@@ -246,7 +246,7 @@ func (a *Allocation) findSuccessor(tx *command.Tx) (next Allocation, ok bool) {
 	if tx.Format < LinkFormat {
 		return a.findSuccessorFormat4(tx)
 	}
-	links := RenewalsOf(tx, a.Project.Born)
+	links := RenewalsOf(tx, a.Project.NodeID)
 	if heir := links.firstRenewalEndingAfter(a.ID, tx.Time); heir != nil && heir.hasSameFunds(a) {
 		return *heir, true
 	}

@@ -18,8 +18,8 @@ func (a *Allocation) IsArchived(r kv.Reader) bool {
 
 // PrepareToResume reports whether a project's allocations missed a reminder, a transfer or a renewal while the project
 // was archived. It advances automatic renewals past the periods that have ended in the meantime.
-func PrepareToResume(tx *command.Tx, projectBorn uint64) (missed bool) {
-	for _, a := range slices.Collect(AllocationsOfProject(tx, projectBorn)) {
+func PrepareToResume(tx *command.Tx, projectNodeID uint64) (missed bool) {
+	for _, a := range slices.Collect(AllocationsOfProject(tx, projectNodeID)) {
 		switch {
 		case tx.Time < a.End:
 			awaitsReminder := a.WarnedEnd != a.End && a.Due == a.End

@@ -36,7 +36,7 @@ func (a *Allocation) RemaindersToClaim(tx *command.Tx) (ids []uint64) {
 	if tx.Format < UnlinkedCarryFormat || a.Predecessor == 0 || a.End <= tx.Time {
 		return nil
 	}
-	links := RenewalsOf(tx, a.Project.Born)
+	links := RenewalsOf(tx, a.Project.NodeID)
 	for earlier := links.byID[a.Predecessor]; earlier != nil; earlier = links.byID[earlier.Predecessor] {
 		if links.wentElsewhere(earlier) && earlier.carriesOverAt(tx.Time) && earlier.hasSameFunds(a) {
 			ids = append(ids, earlier.ID)
@@ -52,7 +52,7 @@ func (links *Renewals) wentElsewhere(a *Allocation) bool {
 
 // HasRemainderElsewhere reports whether another allocation holds the remainder for lack of a renewal.
 func (a *Allocation) HasRemainderElsewhere(tx *command.Tx) bool {
-	return tx.Format >= UnlinkedCarryFormat && RenewalsOf(tx, a.Project.Born).wentElsewhere(a)
+	return tx.Format >= UnlinkedCarryFormat && RenewalsOf(tx, a.Project.NodeID).wentElsewhere(a)
 }
 
 // hasSuccessorAtDeadline reports whether a remainder that has waited until its deadline has a successor after all. That

@@ -40,7 +40,7 @@ func (a *Allocation) SetScope(r kv.Reader, req *pb.GrantAllocationRequest) error
 	for i, name := range append([]string{req.Project}, names...) {
 		p, _ := path.Parse(name)
 		switch ref := tree.RefTo(r, p); {
-		case ref.Born == 0:
+		case ref.NodeID == 0:
 			return command.NotFound(p)
 		case i == 0:
 			a.Project = ref
@@ -52,7 +52,7 @@ func (a *Allocation) SetScope(r kv.Reader, req *pb.GrantAllocationRequest) error
 }
 
 func (a *Allocation) checkAllocationLimit(r kv.Reader) error {
-	existing := slices.Collect(allocationsByProject.Scan(r, schema.NodeID(a.Project.Born), nil, false))
+	existing := slices.Collect(allocationsByProject.Scan(r, schema.NodeID(a.Project.NodeID), nil, false))
 	if len(existing) >= MaxAllocations {
 		return fault.Exhausted.New("%s has reached the limit of %d allocations: increase or extend one of them", a.Project.Path, MaxAllocations)
 	}

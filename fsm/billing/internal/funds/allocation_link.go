@@ -47,7 +47,7 @@ type Renewals struct {
 	keepsCarryOvers bool
 }
 
-// RenewalsOf reads the allocations of the project with the given id (Born), and infers the links that are not stored
+// RenewalsOf reads the allocations of the project with the given id (NodeID), and infers the links that are not stored
 // yet.
 func RenewalsOf(r kv.Reader, project uint64) *Renewals {
 	links := &Renewals{byID: make(map[uint64]*Allocation), next: make(map[uint64][]*Allocation)}
@@ -144,7 +144,7 @@ func (links *Renewals) continuation(a *Allocation) *Allocation {
 
 // isRenewed reports whether the allocation has a continuation.
 func (a *Allocation) isRenewed(tx *command.Tx) bool {
-	return tx.Format >= LinkFormat && RenewalsOf(tx, a.Project.Born).continuation(a) != nil
+	return tx.Format >= LinkFormat && RenewalsOf(tx, a.Project.NodeID).continuation(a) != nil
 }
 
 func (a *Allocation) hasSameFunds(other *Allocation) bool {
@@ -246,7 +246,7 @@ func (links *Renewals) bestPredecessor(a *Allocation, mayDisplace bool) (best *A
 
 // InferLinks links a new allocation whose grant names no predecessor. The caller stores it.
 func (a *Allocation) InferLinks(tx *command.Tx) {
-	links := RecordRenewals(tx, a.Project.Born)
+	links := RecordRenewals(tx, a.Project.NodeID)
 	links.keepsCarryOvers = tx.Format >= UnlinkedCarryFormat
 	links.inferPredecessor(a)
 	links.storeLinks(tx)
@@ -274,7 +274,7 @@ func (a *Allocation) SetPredecessor(r kv.Reader, earlier *Allocation) error {
 		a.Predecessor = 0
 		return nil
 	}
-	links := RenewalsOf(r, a.Project.Born)
+	links := RenewalsOf(r, a.Project.NodeID)
 	switch {
 	case a.Predecessor == earlier.ID:
 		return nil

@@ -146,7 +146,7 @@ func (a *Allocation) notifyOfRenewal(tx *command.Tx, outcome, reason string) {
 // RenewAllocations grants the next period of each of a project's allocations that has ended and renews automatically.
 // It does not pass on their unused money.
 func RenewAllocations(tx *command.Tx, projectRef tree.Ref) {
-	for _, a := range slices.Collect(AllocationsOfProject(tx, projectRef.Born)) {
+	for _, a := range slices.Collect(AllocationsOfProject(tx, projectRef.NodeID)) {
 		if tx.Time >= a.End && a.renews() && projectRef.Find(tx) != nil && !a.IsArchived(tx) {
 			a.renew(tx)
 		}
@@ -172,5 +172,5 @@ func (a *Allocation) CheckRenewable(r kv.Reader, format uint32) error {
 	if format < LinkFormat {
 		return a.checkNotFollowedFormat4(r)
 	}
-	return RenewalsOf(r, a.Project.Born).checkNotRenewed(a)
+	return RenewalsOf(r, a.Project.NodeID).checkNotRenewed(a)
 }

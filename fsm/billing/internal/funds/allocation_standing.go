@@ -37,16 +37,16 @@ func StandingOf(a *pb.ProjectAllocation) *pb.AllocationStanding {
 
 // Standings computes the standing of each allocation of one project.
 type Standings struct {
-	v        *command.Reading
+	v        *command.ReadView
 	links    *Renewals
 	isListed func(*Allocation) bool
 	// spare caches the results of spareIn.
 	spare map[uint64]money.Amount
 }
 
-// StandingsIn reads the allocations of the project with the given id (Born). Forecasts count only the money of the
+// StandingsIn reads the allocations of the project with the given id (NodeID). Forecasts count only the money of the
 // allocations for which isListed reports that the caller may list them.
-func StandingsIn(v *command.Reading, project uint64, isListed func(*Allocation) bool) *Standings {
+func StandingsIn(v *command.ReadView, project uint64, isListed func(*Allocation) bool) *Standings {
 	return &Standings{v: v, links: RenewalsOf(v, project), isListed: isListed, spare: make(map[uint64]money.Amount)}
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // This file stores allocations, which are grants of money to a project for a period. Projects are identified by their
-// Born. A Born is the unique id of a node of the tree, which a later node with the same path does not share.
+// NodeID. A NodeID is the unique id of a node of the tree, which a later node with the same path does not share.
 
 // AllocationDue says when an allocation is updated next.
 type AllocationDue struct {
@@ -30,7 +30,7 @@ var (
 		func(a Allocation) kv.Uint64Key { return allocationKey(a.ID) }, 0)
 
 	allocationsByProject = kv.NewIndex(&schema.Tables, Allocations, "usage/allocation_by_project",
-		func(a Allocation, add func(schema.NodeID)) { add(schema.NodeID(a.Project.Born)) })
+		func(a Allocation, add func(schema.NodeID)) { add(schema.NodeID(a.Project.NodeID)) })
 
 	allocationsByAccount = kv.NewUnique(&schema.Tables, Allocations, "usage/allocation_by_account",
 		func(a Allocation) command.ID { return a.Account.ID })
@@ -52,7 +52,7 @@ func AllocationOfAccount(r kv.Reader, account command.ID) (Allocation, bool) {
 	return allocationsByAccount.Find(r, account)
 }
 
-// AllocationsOfProject returns the allocations of the project with a Born, oldest first.
+// AllocationsOfProject returns the allocations of the project with a NodeID, oldest first.
 func AllocationsOfProject(r kv.Reader, project uint64) iter.Seq[Allocation] {
 	return allocationsByProject.Scan(r, schema.NodeID(project), nil, true)
 }

@@ -75,7 +75,7 @@ func (j *WaitingJob) fields(f kv.Fields) kv.Fields {
 	return f.Text(&j.ID, &j.User).With(j.Project.Fields).Uint(&j.Quantity)
 }
 
-// AllowanceKey has the unique ids (Born) of a project and of a resource.
+// AllowanceKey has the unique ids (NodeID) of a project and of a resource.
 type AllowanceKey struct{ Project, Resource uint64 }
 
 // Fields implements [kv.Layout].
@@ -118,19 +118,19 @@ var (
 
 // AllowancesAt returns the allowances of a project or of a resource.
 func AllowancesAt(r kv.Reader, p path.Path) []Allowance {
-	born := tree.RefTo(r, p).Born
+	nodeID := tree.RefTo(r, p).NodeID
 	switch {
 	case tree.IsProject(p):
-		return slices.Collect(Allowances.Between(r, AllowanceKey{Project: born}, AllowanceKey{Project: born + 1}))
+		return slices.Collect(Allowances.Between(r, AllowanceKey{Project: nodeID}, AllowanceKey{Project: nodeID + 1}))
 	case tree.IsResource(p):
-		return slices.Collect(allowancesByResource.Scan(r, schema.NodeID(born), nil, true))
+		return slices.Collect(allowancesByResource.Scan(r, schema.NodeID(nodeID), nil, true))
 	}
 	return nil
 }
 
 // reservedAhead returns how much of an allocation its project's allowances hold for jobs that have not started.
 func (a *Allocation) reservedAhead(r kv.Reader, now int64) (ahead money.Amount) {
-	for allowance := range Allowances.Between(r, AllowanceKey{Project: a.Project.Born}, AllowanceKey{Project: a.Project.Born + 1}) {
+	for allowance := range Allowances.Between(r, AllowanceKey{Project: a.Project.NodeID}, AllowanceKey{Project: a.Project.NodeID + 1}) {
 		connector, _ := Connectors.Get(r, schema.NodeID(allowance.Key.Resource))
 		versions := plan.VersionsOf(r, allowance.Key.Resource, connector.Plan)
 		price := HighestPrice(r, versions, connector.Measure, allowance.Asset, now, ClassesBelow(r, allowance.ProjectPath, now))

@@ -122,7 +122,7 @@ func (state *AllowanceState) usable(r kv.Reader) money.Amount {
 			}
 		}
 	}
-	overBudget := schema.SubOrZero(used, state.Funds.payer.Most)
+	overBudget := schema.SubOrZero(used, state.Funds.payer.MonthlyBudget)
 	return schema.AddAmounts(allocated, schema.SubOrZero(budgeted, overBudget))
 }
 
@@ -134,7 +134,7 @@ func (state *AllowanceState) available(r kv.Reader) money.Amount {
 	funds := state.Funds
 	for _, hold := range state.Reservation.holds {
 		if state.isFromEarlierMonth(r, &hold) {
-			funds.payer.Most = schema.SubOrZero(funds.payer.Most, hold.Amount)
+			funds.payer.MonthlyBudget = schema.SubOrZero(funds.payer.MonthlyBudget, hold.Amount)
 		}
 	}
 	return funds.Available(r, state.Now)

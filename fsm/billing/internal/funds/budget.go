@@ -21,9 +21,9 @@ import (
 type Spending struct {
 	Key    BudgetKey
 	Amount money.Amount
-	// Born is the project's unique id, and Asset is the asset of Amount. A row from before format 4 has neither.
-	Born  uint64
-	Asset string
+	// NodeID is the project's unique id, and Asset is the asset of Amount. A row from before format 4 has neither.
+	NodeID uint64
+	Asset  string
 	// Others has the totals in other assets, if the payer changed during the month.
 	Others []AssetAmount
 	// Accounts breaks the totals down by paying account. It excludes amounts counted before format 5.
@@ -41,7 +41,7 @@ func (s *Spending) fields(f kv.Fields) kv.Fields {
 	if f.End(s.Asset == "" && len(s.Others) == 0 && len(s.Accounts) == 0) {
 		return f
 	}
-	f = f.Uint(&s.Born).Text(&s.Asset)
+	f = f.Uint(&s.NodeID).Text(&s.Asset)
 	f = kv.List(f, &s.Others, schema.MaxPayments, func(other *AssetAmount, f kv.Fields) kv.Fields {
 		return f.Text(&other.Asset).Amount(&other.Amount)
 	})
@@ -82,7 +82,7 @@ func BudgetAt(projectPath path.Path, at int64, asset string) MonthlyBudget {
 // that of the project that has the payer: see project.PayerOf.
 func Left(r kv.Reader, projectPath path.Path, payer *project.Payer, at int64) money.Amount {
 	used := BudgetAt(projectPath, at, payer.Asset).UsedBy(r, payer.Accounts)
-	return schema.SubOrZero(payer.Most, used)
+	return schema.SubOrZero(payer.MonthlyBudget, used)
 }
 
 // Spend counts a payment or reservation against a project's budget for the month of a time. It is for
@@ -143,7 +143,7 @@ func (b MonthlyBudget) rowWithTotal(tx *command.Tx, amount money.Amount) Spendin
 	row, exists := Spendings.Get(tx, b.BudgetKey)
 	row.Key = b.BudgetKey
 	if !exists && tx.Format >= 4 && b.Asset != "" {
-		row.Born = tree.RefTo(tx, b.Payer).Born
+		row.NodeID = tree.RefTo(tx, b.Payer).NodeID
 		row.Asset = b.Asset
 	}
 	switch i := row.indexOfOtherAsset(b.Asset); {

@@ -123,7 +123,7 @@ func (k BudgetKey) LatestBudget(r kv.Reader, resource path.Path, accounts []proj
 	for _, at := range slices.Backward(slices.Compact(moments)) {
 		owner, payer, _ := project.PayerOf(r, k.Payer, resource, at)
 		if owner == k.Payer && slices.Equal(payer.Accounts, accounts) {
-			return payer.Most, true
+			return payer.MonthlyBudget, true
 		}
 	}
 	return project.LatestBudget(r, k.Payer, accounts, now)

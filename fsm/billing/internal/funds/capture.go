@@ -19,14 +19,14 @@ import (
 )
 
 // This file records and refunds payments that are made without a bill. Jobs and prepaid storage reserve money in
-// advance, and then pay from that reservation. A Born is the unique id of a node of the tree.
+// advance, and then pay from that reservation. A NodeID is the unique id of a node of the tree.
 
 // Capture records what one reservation paid for one month. It outlives the jobs or the storage that it paid for, so
 // that the charge can still be credited and traced to its accounts.
 type Capture struct {
 	Key     CaptureKey
 	Purpose ledger.Purpose
-	// Resource is the Born of the purpose's resource.
+	// Resource is the NodeID of the purpose's resource.
 	Resource uint64
 	Payee    project.Paying
 	Asset    string
@@ -98,7 +98,7 @@ var (
 	Captures = kv.NewTable(&schema.Tables, "usage/capture", (*Capture).fields, func(c Capture) CaptureKey { return c.Key }, 0).Filtered()
 
 	capturesByProject = kv.NewIndex(&schema.Tables, Captures, "usage/capture_by_project",
-		func(c Capture, add func(projectMonth)) { add(projectMonth{c.Purpose.Project.Born, c.Key.month}) })
+		func(c Capture, add func(projectMonth)) { add(projectMonth{c.Purpose.Project.NodeID, c.Key.month}) })
 )
 
 // CapturesIn returns what a project paid in a month without a bill.
@@ -119,7 +119,7 @@ func (c Capture) record(tx *command.Tx, usedAt int64, p CapturedPayment) {
 		Kind: posting.Payment, UsageMonth: month, Project: c.Purpose.Project, Resource: c.Purpose.Resource,
 		Account: p.Account, Asset: c.Asset, Amount: p.Amount.Big(),
 	})
-	if c.Purpose.Project.Born != 0 {
+	if c.Purpose.Project.NodeID != 0 {
 		ledger.Expense{Purpose: c.Purpose, Account: p.Account.Path, Asset: c.Asset, Amount: p.Amount}.Record(tx)
 	}
 }
@@ -195,7 +195,7 @@ func (c *Capture) refund(tx *command.Tx, amount money.Amount, cause *posting.Cau
 		if a, ok := AllocationOfAccount(tx, p.Account.ID); ok {
 			a.UpdateFor(tx, cause)
 		}
-		if c.Purpose.Project.Born != 0 {
+		if c.Purpose.Project.NodeID != 0 {
 			ledger.Expense{
 				Purpose: c.Purpose, Account: to.Path, Asset: c.Asset, Refund: true, Amount: part, Reason: cause.Reason,
 			}.Record(tx)

@@ -74,7 +74,7 @@ func classesOf(r kv.Reader, project uint64) []ClassPeriod {
 func ClassAt(r kv.Reader, projectPath path.Path, when int64) string {
 	timeline := Timeline{IgnoreAfter: schema.MaxTime}
 	for ; tree.IsProject(projectPath); projectPath = projectPath.Parent() {
-		timeline.Owners = append(timeline.Owners, FundsOwner{classes: classesOf(r, tree.RefTo(r, projectPath).Born)})
+		timeline.Owners = append(timeline.Owners, FundsOwner{classes: classesOf(r, tree.RefTo(r, projectPath).NodeID)})
 	}
 	return timeline.classAt(when)
 }
@@ -82,7 +82,7 @@ func ClassAt(r kv.Reader, projectPath path.Path, when int64) string {
 // LastClassChange returns the last time before another at which a project's class may have changed, or 0.
 func LastClassChange(r kv.Reader, projectPath path.Path, before int64) (last int64) {
 	for ; tree.IsProject(projectPath); projectPath = projectPath.Parent() {
-		for _, period := range classesOf(r, tree.RefTo(r, projectPath).Born) {
+		for _, period := range classesOf(r, tree.RefTo(r, projectPath).NodeID) {
 			if period.From < before {
 				last = max(last, period.From)
 			}
@@ -96,7 +96,7 @@ func LastClassChange(r kv.Reader, projectPath path.Path, before int64) (last int
 func ClassesBelow(r kv.Reader, top path.Path, now int64) []string {
 	found := []string{ClassAt(r, top, now)}
 	for n := range tree.Descendants(r, top, "") {
-		if n.Kind == tree.Kept && len(classesOf(r, n.Born)) > 0 {
+		if n.Kind == tree.Kept && len(classesOf(r, n.NodeID)) > 0 {
 			found = append(found, ClassAt(r, n.Path, now))
 		}
 	}
@@ -133,7 +133,7 @@ func setClass(tx *command.Tx, req *pb.SetClassRequest) (*pb.SetClassResponse, er
 	if err != nil {
 		return nil, err
 	}
-	periods := classesOf(tx, n.Born)
+	periods := classesOf(tx, n.NodeID)
 	next := ClassPeriod{Class: req.Class, From: cmp.Or(req.StartUnixNanos, tx.Time), created: tx.Time}
 	// A project's first class applies from the start of the month by default. Repeating the last class changes nothing.
 	switch last := len(periods) - 1; {
@@ -144,7 +144,7 @@ func setClass(tx *command.Tx, req *pb.SetClassRequest) (*pb.SetClassResponse, er
 	case len(periods) == maxClassPeriods:
 		return nil, fault.Exhausted.New("the price class of %s has reached the limit of %d changes", n.Path, maxClassPeriods)
 	}
-	ProjectClassTable.Put(tx.Tx, ProjectClasses{n.Born, append(slices.Clone(periods), next)})
+	ProjectClassTable.Put(tx.Tx, ProjectClasses{n.NodeID, append(slices.Clone(periods), next)})
 	return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: next.From}, nil
 }
 
@@ -153,14 +153,14 @@ func maySeeClasses(_ kv.Reader, req *pb.ClassesRequest) ([]command.Need, error) 
 	return []command.Need{{Operation: command.Read, Path: p}}, err
 }
 
-func listClasses(v *command.Reading, req *pb.ClassesRequest) (*pb.ClassesResponse, error) {
+func listClasses(v *command.ReadView, req *pb.ClassesRequest) (*pb.ClassesResponse, error) {
 	n, err := schema.FindProject(v, req.Project)
 	if err != nil {
 		return nil, err
 	}
 	res := &pb.ClassesResponse{Class: cmp.Or(ClassAt(v, n.Path, v.Time), plan.StandardClass)}
 	for p := n.Path; tree.IsProject(p); p = p.Parent() {
-		periods := ProjectClasses{Periods: classesOf(v, tree.RefTo(v, p).Born)}.Effective()
+		periods := ProjectClasses{Periods: classesOf(v, tree.RefTo(v, p).NodeID)}.Effective()
 		for i, one := range periods {
 			shown := &pb.ClassPeriod{Project: string(p), Class: one.Class, FromUnixNanos: one.From}
 			if i+1 < len(periods) {

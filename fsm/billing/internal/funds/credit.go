@@ -155,7 +155,7 @@ func (c *Capture) MoveCredits(tx *command.Tx, amount money.Amount, cause *postin
 	if amount.IsZero() || len(c.Credits) == 0 {
 		return nil, amount, nil
 	}
-	others := Credit{}.CapturesFor(tx, c.Purpose.Project.Born, c.Resource, c.Key.month)
+	others := Credit{}.CapturesFor(tx, c.Purpose.Project.NodeID, c.Resource, c.Key.month)
 	SortCaptures(others)
 	for i, credit := range slices.Backward(c.Credits) {
 		part := schema.Min(amount.Big(), credit.Refunds.Sum())

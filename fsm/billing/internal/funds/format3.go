@@ -39,8 +39,8 @@ func FundsInMonth(r kv.Reader, of, resource path.Path, versions plan.Versions, a
 	withPayer, payer, _ := project.PayerOf(r, of, resource, at)
 	var lapsed Funds
 	for ; tree.IsProject(of); of = of.Parent() {
-		f := Funds{Of: of}
-		for a := range AllocationsOfProject(r, tree.RefTo(r, of).Born) {
+		f := Funds{Project: of}
+		for a := range AllocationsOfProject(r, tree.RefTo(r, of).NodeID) {
 			if _, priced := versions.PaidTo(a.Asset); priced && a.canPay(r, at) && a.Start < over && a.Covers(r, resource) {
 				f.allocations = append(f.allocations, a)
 			}
@@ -52,12 +52,12 @@ func FundsInMonth(r kv.Reader, of, resource path.Path, versions plan.Versions, a
 		if f.chooseAsset(month) {
 			return f, true
 		}
-		if last := len(f.allocations) - 1; last >= 0 && lapsed.Of == "" {
+		if last := len(f.allocations) - 1; last >= 0 && lapsed.Project == "" {
 			f.Asset, f.Scale = f.allocations[last].Asset, f.allocations[last].Scale
 			lapsed = f
 		}
 	}
-	return lapsed, lapsed.Of != ""
+	return lapsed, lapsed.Project != ""
 }
 
 // chooseAsset takes the asset of the first allocation that ends after a time, or else the payer's.
@@ -109,8 +109,8 @@ func (state *AllowanceState) reasonFormat3(r kv.Reader) string {
 	for _, account := range state.Funds.payer.Accounts {
 		reservable = schema.MinAmount(schema.AddAmounts(reservable, AmountsOf(r, account, state.Now).Reservable), money.Max)
 	}
-	if state.Funds.payer.Most != money.Max && Left(r, state.ProjectPath, &state.Funds.payer, state.Now).Cmp(reservable) < 0 {
-		return "its monthly budget is " + state.Funds.payer.Most.Format(state.Scale) + " " + state.Asset
+	if state.Funds.payer.MonthlyBudget != money.Max && Left(r, state.ProjectPath, &state.Funds.payer, state.Now).Cmp(reservable) < 0 {
+		return "its monthly budget is " + state.Funds.payer.MonthlyBudget.Format(state.Scale) + " " + state.Asset
 	}
 	return ""
 }

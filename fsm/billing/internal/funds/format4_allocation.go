@@ -13,7 +13,7 @@ import (
 
 // findSuccessorFormat4 returns the allocation with the same source and resources that ends next.
 func (a *Allocation) findSuccessorFormat4(tx *command.Tx) (next Allocation, ok bool) {
-	for other := range AllocationsOfProject(tx, a.Project.Born) {
+	for other := range AllocationsOfProject(tx, a.Project.NodeID) {
 		if other.ID != a.ID && other.End > tx.Time && other.Source == a.Source && slices.Equal(other.Resources, a.Resources) && (!ok || other.End < next.End) {
 			next, ok = other, true
 		}
@@ -22,7 +22,7 @@ func (a *Allocation) findSuccessorFormat4(tx *command.Tx) (next Allocation, ok b
 }
 
 func (a *Allocation) checkNotFollowedFormat4(r kv.Reader) error {
-	for other := range AllocationsOfProject(r, a.Project.Born) {
+	for other := range AllocationsOfProject(r, a.Project.NodeID) {
 		follows := other.ID > a.ID && other.End > a.End && !other.Cancelled
 		if follows && other.Source == a.Source && slices.Equal(other.Resources, a.Resources) {
 			return fault.Conflict.New("allocation %s is already followed by allocation %s: change or renew that one", a.Name(), other.Name())

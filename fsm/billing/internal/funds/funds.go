@@ -19,17 +19,17 @@ import (
 // Funds are the money with which a project can pay for a plan of a resource: first allocations, in
 // the order of their ends, and then the accounts of a payer within its budget.
 type Funds struct {
-	// Of is the project that has the allocations and the payer. It may be an ancestor of the project that uses them.
-	Of    path.Path
-	Asset string
-	Scale uint8
+	// Project is the project that has the allocations and the payer. It may be an ancestor of the project that uses them.
+	Project path.Path
+	Asset   string
+	Scale   uint8
 	// Payee is the plan's revenue account. It is empty if the plan has none in the asset.
 	Payee path.Path
 	// Class selects the prices: see plan.Version.ForClass.
 	Class string
 
-	// ofBorn is the unique id (Born) of the project Of. It is 0 before format 4.
-	ofBorn      uint64
+	// projectID is the unique id of Project. It is 0 before format 4.
+	projectID   uint64
 	allocations []Allocation
 	// payer has no accounts if there is none.
 	payer project.Payer
@@ -38,7 +38,7 @@ type Funds struct {
 // FundsOf returns the funds that a project can use now. They may be empty, as when its allocations
 // have ended. It returns false if nobody pays for the project.
 func FundsOf(r kv.Reader, projectPath, resource path.Path, planName string, now int64) (Funds, bool) {
-	versions := plan.VersionsOf(r, tree.RefTo(r, resource).Born, planName)
+	versions := plan.VersionsOf(r, tree.RefTo(r, resource).NodeID, planName)
 	if system.CurrentFormat(r) < 4 {
 		return fundsOfFormat3(r, projectPath, resource, versions, now)
 	}
@@ -101,7 +101,7 @@ func (f *Funds) availableFromAllocations(r kv.Reader, now int64) (sum money.Amou
 
 func (f *Funds) availableFromPayer(r kv.Reader, now int64) money.Amount {
 	inAccounts, _ := f.inPayerAccounts(r, now)
-	return schema.MinAmount(inAccounts, Left(r, f.Of, &f.payer, now))
+	return schema.MinAmount(inAccounts, Left(r, f.Project, &f.payer, now))
 }
 
 // inPayerAccounts returns how much the payer's accounts could reserve if there were no budget. If the accounts split

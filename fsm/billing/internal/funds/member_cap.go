@@ -21,7 +21,7 @@ import (
 )
 
 // A cap limits how much of a project's money one member can use. It reserves nothing: a job needs both the project's
-// funds and room under the cap. Rows are keyed by Born, the unique id of a project or a principal, and are kept for
+// funds and room under the cap. Rows are keyed by NodeID, the unique id of a project or a principal, and are kept for
 // former members too, so that neither a rename nor leaving the project resets the usage. Costs are counted in parts. A
 // part is 10^-9 of a minor unit, such as a cent.
 
@@ -63,7 +63,7 @@ func (c *ProjectCaps) appliesTo(asset string, now int64) bool {
 	return c != nil && c.Asset == asset && now >= c.Start
 }
 
-// MemberKey has the Born of a project and of a principal.
+// MemberKey has the NodeID of a project and of a principal.
 type MemberKey struct{ Project, Member uint64 }
 
 // Fields implements [kv.Layout].
@@ -143,7 +143,7 @@ type capStanding struct {
 
 // standingOf returns a member's cap and usage. The principal must be a member, and managers are those of the project.
 func (c *ProjectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path.Path) capStanding {
-	u := MemberUseAt(r, MemberKey{c.Project, member.Born})
+	u := MemberUseAt(r, MemberKey{c.Project, member.NodeID})
 	s := capStanding{limit: c.Standard, rule: byDefault, running: u.Running}
 	s.used = schema.ClampToAmount(PartsToMinorUnits(u.Used, plan.Down))
 	s.unfinished = schema.ClampToAmount(PartsToMinorUnits(unfinishedCostOf(r, u.Key, c.Asset).cost, plan.Up))
@@ -199,10 +199,10 @@ const (
 // checkCap returns an error if a cost, in parts, exceeds the remainder of the person's cap. It returns nil if no cap applies.
 func (p *Purchase) checkCap(r kv.Reader, now int64, asset string, maxCost money.Amount, counted countedAs) error {
 	projectRef := p.Purpose.Project
-	if projectRef.Born == 0 {
+	if projectRef.NodeID == 0 {
 		return nil
 	}
-	caps := Caps.Ref(r, schema.NodeID(projectRef.Born))
+	caps := Caps.Ref(r, schema.NodeID(projectRef.NodeID))
 	if !caps.appliesTo(asset, now) {
 		return nil
 	}
@@ -212,13 +212,13 @@ func (p *Purchase) checkCap(r kv.Reader, now int64, asset string, maxCost money.
 	}
 	s := caps.standingOf(r, member, notify.Manager(r, projectRef.Path))
 	// The parts are added up before they are rounded, so that many small jobs fit as well as one large job.
-	others := unfinishedCostOf(r, MemberKey{projectRef.Born, member.Born}, asset).cost
+	others := unfinishedCostOf(r, MemberKey{projectRef.NodeID, member.NodeID}, asset).cost
 	// If the cost is already included in one of the member's totals, take it out so that it is not counted twice.
 	switch counted {
 	case countedAsUnfinished:
 		others = schema.Sub(others, maxCost.Big())
 	case countedAsUsed:
-		before := schema.Sub(MemberUseAt(r, MemberKey{projectRef.Born, member.Born}).Used, maxCost.Big())
+		before := schema.Sub(MemberUseAt(r, MemberKey{projectRef.NodeID, member.NodeID}).Used, maxCost.Big())
 		s.used = schema.ClampToAmount(PartsToMinorUnits(before, plan.Down))
 	}
 	s.unfinished = schema.ClampToAmount(PartsToMinorUnits(others, plan.Up))
@@ -246,11 +246,11 @@ func RemoveCaps(tx *command.Tx, p path.Path) {
 	}
 	switch {
 	case tree.IsProject(p):
-		DropCaps(tx, tree.RefTo(tx, p).Born)
+		DropCaps(tx, tree.RefTo(tx, p).NodeID)
 	case tree.IsResource(p):
-		ForgetRunning(tx, tree.RefTo(tx, p).Born, "")
+		ForgetRunning(tx, tree.RefTo(tx, p).NodeID, "")
 	case identity.IsPrincipalPath(p):
-		for _, u := range slices.Collect(memberUsesByNode.Scan(tx, schema.NodeID(tree.RefTo(tx, p).Born), nil, false)) {
+		for _, u := range slices.Collect(memberUsesByNode.Scan(tx, schema.NodeID(tree.RefTo(tx, p).NodeID), nil, false)) {
 			MemberUses.Delete(tx.Tx, u.Key)
 		}
 	}

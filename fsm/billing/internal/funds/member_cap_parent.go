@@ -18,15 +18,15 @@ const ParentCapFormat = 10
 // CheckParentCap refuses a person who has a cap in a project, and would spend that project's funds through a subproject
 // without caps. The nearest project with caps of which the person is a member decides.
 func (f *Funds) CheckParentCap(tx *command.Tx, subproject, person tree.Ref) error {
-	if tx.Format < ParentCapFormat || f.Of == "" || f.Of == subproject.Path {
+	if tx.Format < ParentCapFormat || f.Project == "" || f.Project == subproject.Path {
 		return nil
 	}
 	member := person.Find(tx)
-	if member == nil || Caps.Ref(tx, schema.NodeID(subproject.Born)) != nil {
+	if member == nil || Caps.Ref(tx, schema.NodeID(subproject.NodeID)) != nil {
 		return nil
 	}
-	for parent := subproject.Path.Parent(); f.Of.Covers(parent); parent = parent.Parent() {
-		caps := Caps.Ref(tx, schema.NodeID(tree.RefTo(tx, parent).Born))
+	for parent := subproject.Path.Parent(); f.Project.Covers(parent); parent = parent.Parent() {
+		caps := Caps.Ref(tx, schema.NodeID(tree.RefTo(tx, parent).NodeID))
 		if !caps.appliesTo(f.Asset, tx.Time) || !IsMemberOf(tx, member.Path, parent) {
 			continue
 		}

@@ -61,7 +61,7 @@ func unfinishedCostOf(r kv.Reader, member MemberKey, asset string) unfinishedCos
 // AddUnfinished changes the most that the unfinished jobs of the purchase can cost, in parts of the
 // asset. The changes of a purchase must add up to 0 when its last job has ended.
 func (p *Purchase) AddUnfinished(tx *kv.Tx, asset string, change *big.Int) {
-	member := MemberKey{p.Purpose.Project.Born, p.Purpose.Person.Born}
+	member := MemberKey{p.Purpose.Project.NodeID, p.Purpose.Person.NodeID}
 	if member.Project == 0 || member.Member == 0 || change.Sign() == 0 {
 		return
 	}
@@ -144,16 +144,16 @@ func SetMembersRunning(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest
 		if projectNode == nil || !identity.IsPrincipal(member) {
 			continue
 		}
-		caps := Caps.Ref(tx, schema.NodeID(projectNode.Born))
+		caps := Caps.Ref(tx, schema.NodeID(projectNode.NodeID))
 		// A former member's running jobs can be cleared, but not set.
 		if caps == nil || m.Quantity > 0 && !IsMemberOf(tx, p, projectNode.Path) {
 			continue
 		}
-		if converters[projectNode.Born] == nil {
-			converters[projectNode.Born] = caps.converterFor(tx, projectNode.Path, resource.Born, req.Plan, req.Measure, tx.Time)
+		if converters[projectNode.NodeID] == nil {
+			converters[projectNode.NodeID] = caps.converterFor(tx, projectNode.Path, resource.NodeID, req.Plan, req.Measure, tx.Time)
 		}
-		u := MemberUseAt(tx, MemberKey{projectNode.Born, member.Born})
-		u.setRunning(tx, schedulerRunning{resource.Born, m.Quantity, converters[projectNode.Born].Cost(m.Quantity)})
+		u := MemberUseAt(tx, MemberKey{projectNode.NodeID, member.NodeID})
+		u.setRunning(tx, schedulerRunning{resource.NodeID, m.Quantity, converters[projectNode.NodeID].Cost(m.Quantity)})
 	}
 }
 
@@ -165,9 +165,9 @@ func ForgetRunning(tx *command.Tx, resource uint64, top path.Path) {
 	}
 	below := map[uint64]bool{}
 	if top != "" {
-		below[tree.RefTo(tx, top).Born] = true
+		below[tree.RefTo(tx, top).NodeID] = true
 		for n := range tree.Descendants(tx, top, "") {
-			below[n.Born] = true
+			below[n.NodeID] = true
 		}
 	}
 	for _, u := range slices.Collect(memberUsesByNode.Scan(tx, schema.NodeID(resource), nil, false)) {
@@ -178,21 +178,21 @@ func ForgetRunning(tx *command.Tx, resource uint64, top path.Path) {
 }
 
 // MemberDetails describes those of a project's members who have a Unix name, a cap or running jobs that count against one.
-func MemberDetails(v *command.Reading, projectNode, resource *tree.Node, req *pb.RosterRequest, members []string) (details []*pb.RosterMember) {
-	caps := Caps.Ref(v, schema.NodeID(projectNode.Born))
+func MemberDetails(v *command.ReadView, projectNode, resource *tree.Node, req *pb.RosterRequest, members []string) (details []*pb.RosterMember) {
+	caps := Caps.Ref(v, schema.NodeID(projectNode.NodeID))
 	var converter *AllowanceState
 	var managers []path.Path
 	if caps != nil {
-		converter = caps.converterFor(v, projectNode.Path, resource.Born, req.Plan, req.Measure, v.Time)
+		converter = caps.converterFor(v, projectNode.Path, resource.NodeID, req.Plan, req.Measure, v.Time)
 		managers = notify.Manager(v, projectNode.Path)
 	}
 	for _, name := range members {
 		member := &pb.RosterMember{Principal: name, UnixName: identity.UnixName(v, path.Path(name))}
 		if caps != nil {
 			standing := caps.standingOf(v, tree.Find(v, path.Path(name)), managers)
-			member.Running = standing.running.onResource(resource.Born).quantity
+			member.Running = standing.running.onResource(resource.NodeID).quantity
 			if standing.limit.Limited && converter.Price != nil && v.Time >= caps.Start {
-				member.CapLeft = new(converter.quantityFor(standing.left(resource.Born)))
+				member.CapLeft = new(converter.quantityFor(standing.left(resource.NodeID)))
 			}
 		}
 		if member.UnixName != "" || member.CapLeft != nil || member.Running > 0 {

@@ -26,7 +26,7 @@ type Purchase struct {
 	// account.
 	Name    string
 	Purpose ledger.Purpose
-	// Resource is the unique id (Born) of Purpose.Resource.
+	// Resource is the unique id (NodeID) of Purpose.Resource.
 	Resource uint64
 	// UsedAt is a time in the month that the next payment is for, if that is not the current one. It is not stored.
 	UsedAt int64
@@ -96,7 +96,7 @@ func (p *Purchase) Adopt(tx *command.Tx, budget tree.Ref) {
 		_, allocated := AllocationOfAccount(tx, h.DebitID)
 		for _, paid := range ledger.CapturesOf(tx, h.Name) {
 			payment := paymentFrom(tx, &h, BudgetKey{}, paid.Amount)
-			if !allocated && budget.Born != 0 {
+			if !allocated && budget.NodeID != 0 {
 				payment.Of = budget
 				payment.Month, _ = calendar.Month(h.Placed)
 			}

@@ -37,7 +37,7 @@ func (f *Funds) reasonOfShortage(r kv.Reader, needed money.Amount, now int64) ad
 	}
 	inAccounts, _ := f.inPayerAccounts(r, now)
 	withoutBudget := schema.AddAmounts(inAccounts, f.availableFromAllocations(r, now))
-	hasBudget := len(f.payer.Accounts) > 0 && f.payer.Most != money.Max
+	hasBudget := len(f.payer.Accounts) > 0 && f.payer.MonthlyBudget != money.Max
 	if hasBudget && withoutBudget.Cmp(needed) >= 0 {
 		return admission.Budget
 	}
@@ -59,8 +59,8 @@ func (f *Funds) describeShortage(r kv.Reader, project, resource path.Path, neede
 		cause = fault.Phrasef("its accounts have no more money")
 	}
 	owner := project
-	if tree.IsProject(f.Of) {
-		owner = f.Of
+	if tree.IsProject(f.Project) {
+		owner = f.Project
 	}
 	if owner != project {
 		cause = fault.Phrasef("%s pays for it, and %s", owner, cause)
@@ -119,10 +119,10 @@ func (f *Funds) explainShortage(r kv.Reader, needed money.Amount, now int64) fau
 	}
 	fromPayer := schema.SubOrZero(needed, f.availableFromAllocations(r, now))
 	inAccounts, scarcest := f.inPayerAccounts(r, now)
-	budget := Left(r, f.Of, &f.payer, now)
+	budget := Left(r, f.Project, &f.payer, now)
 	// Mention the budget if it is tighter than the accounts' balances, or too small for the payer's part of the cost.
-	if f.payer.Most != money.Max && (budget.Cmp(inAccounts) < 0 || budget.Cmp(fromPayer) < 0) {
-		reasons = append(reasons, "its monthly budget is "+f.formatAmount(f.payer.Most)+", of which "+budget.Format(f.Scale)+" is left")
+	if f.payer.MonthlyBudget != money.Max && (budget.Cmp(inAccounts) < 0 || budget.Cmp(fromPayer) < 0) {
+		reasons = append(reasons, "its monthly budget is "+f.formatAmount(f.payer.MonthlyBudget)+", of which "+budget.Format(f.Scale)+" is left")
 	}
 	if scarcest >= 0 && (inAccounts.Cmp(fromPayer) < 0 || inAccounts.IsZero()) {
 		// Shares are in hundredths of a percent.

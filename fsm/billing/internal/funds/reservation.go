@@ -85,7 +85,7 @@ func (f *Funds) budgetOf(account project.Paying, now int64) BudgetKey {
 		return BudgetKey{}
 	}
 	month, _ := calendar.Month(now)
-	return BudgetKey{month, f.Of}
+	return BudgetKey{month, f.Project}
 }
 
 // HoldName returns the name of a reservation's nth hold, counting from 0.
@@ -161,7 +161,7 @@ func (res *Reservation) grow(tx *command.Tx, f *Funds, amount money.Amount, desc
 		}
 		more := schema.MinAmount(rest, AmountsOf(tx, account, tx.Time).Reservable)
 		if f.budgetOf(account, tx.Time).Payer != "" {
-			more = schema.MinAmount(more, Left(tx, f.Of, &f.payer, tx.Time))
+			more = schema.MinAmount(more, Left(tx, f.Project, &f.payer, tx.Time))
 		}
 		if err := res.growHold(tx, f, account, 0, more, description); err != nil {
 			refusal = cmp.Or(refusal, err)

@@ -13,7 +13,7 @@ import (
 // Snapshot is a stored copy of the funds that pay for a part of a bill, as they were when the usage was counted. It has
 // the ids of the allocations (grants for a period), and the accounts, shares and monthly budget of the payer.
 type Snapshot struct {
-	Of tree.Ref
+	Project tree.Ref
 	// The asset is empty if the usage is not charged.
 	plan.Tariff
 	Scale       uint8
@@ -26,7 +26,7 @@ type Snapshot struct {
 
 // Fields implements [kv.Layout].
 func (s *Snapshot) Fields(f kv.Fields) kv.Fields {
-	f = f.With(s.Of.Fields).Text(&s.Asset, &s.Class).Uint8(&s.Scale)
+	f = f.With(s.Project.Fields).Text(&s.Asset, &s.Class).Uint8(&s.Scale)
 	f = kv.List(f, &s.Allocations, MaxAllocations, func(id *uint64, f kv.Fields) kv.Fields { return f.Uint(id) })
 	f = kv.List(f, &s.Accounts, project.MaxPaying, (*project.Paying).Fields)
 	f = kv.List(f, &s.Shares, project.MaxPaying, func(share *uint32, f kv.Fields) kv.Fields { return f.Uint32(share) })
@@ -41,14 +41,14 @@ func (s *Snapshot) IsEmpty() bool { return len(s.Allocations)+len(s.Accounts) ==
 
 // HasPayer reports whether a project's payer has the same accounts and shares as these funds.
 func (s *Snapshot) HasPayer(owner tree.Ref, payer *project.Payer) bool {
-	return owner == s.Of && slices.Equal(payer.Accounts, s.Accounts) && slices.Equal(payer.Shares, s.Shares)
+	return owner == s.Project && slices.Equal(payer.Accounts, s.Accounts) && slices.Equal(payer.Shares, s.Shares)
 }
 
 // Snapshot returns what a bill stores of funds.
 func (f Funds) Snapshot() Snapshot {
 	funds := Snapshot{
-		Of: tree.Ref{Path: f.Of, Born: f.ofBorn}, Tariff: plan.Tariff{Asset: f.Asset, Class: f.Class}, Scale: f.Scale,
-		Accounts: f.payer.Accounts, Shares: f.payer.Shares, Budget: f.payer.Most,
+		Project: tree.Ref{Path: f.Project, NodeID: f.projectID}, Tariff: plan.Tariff{Asset: f.Asset, Class: f.Class}, Scale: f.Scale,
+		Accounts: f.payer.Accounts, Shares: f.payer.Shares, Budget: f.payer.MonthlyBudget,
 	}
 	for _, a := range f.allocations {
 		funds.Allocations = append(funds.Allocations, a.ID)

@@ -39,7 +39,7 @@ func TimelineOf(r kv.Reader, projectPath, resource path.Path, versions plan.Vers
 	timeline := Timeline{IgnoreAfter: schema.MaxTime}
 	for ; tree.IsProject(projectPath); projectPath = projectPath.Parent() {
 		owner := FundsOwner{Project: tree.RefTo(r, projectPath)}
-		for _, a := range sharedAllocationsOf(r, owner.Project.Born) {
+		for _, a := range sharedAllocationsOf(r, owner.Project.NodeID) {
 			_, priced := versions.PaidTo(a.Asset)
 			if priced && a.Start < a.End && a.Covers(r, resource) {
 				owner.allocations = append(owner.allocations, a)
@@ -47,7 +47,7 @@ func TimelineOf(r kv.Reader, projectPath, resource path.Path, versions plan.Vers
 		}
 		slices.SortStableFunc(owner.allocations, func(a, b *Allocation) int { return cmp.Compare(a.End, b.End) })
 		owner.payers = project.OwnPayersFor(r, projectPath, resource)
-		owner.classes = classesOf(r, owner.Project.Born)
+		owner.classes = classesOf(r, owner.Project.NodeID)
 		timeline.Owners = append(timeline.Owners, owner)
 	}
 	return timeline
@@ -93,7 +93,7 @@ func (timeline Timeline) During(period schema.TimeRange) Funds {
 func (timeline Timeline) validDuring(period schema.TimeRange) (f Funds, ok bool) {
 	for _, owner := range timeline.Owners {
 		allocations, payers := timeline.Overlapping(&owner, period)
-		f = Funds{Of: owner.Project.Path, ofBorn: owner.Project.Born, allocations: allocations}
+		f = Funds{Project: owner.Project.Path, projectID: owner.Project.NodeID, allocations: allocations}
 		// Funds have a single asset. The first allocation chooses it or, if there is no allocation, the first payer.
 		switch {
 		case len(allocations) > 0:
@@ -137,7 +137,7 @@ func (timeline Timeline) lapsedBefore(period schema.TimeRange) Funds {
 	latestEnd, earliestStart := int64(0), monthEnd
 	for _, owner := range timeline.Owners {
 		consider := func(start, end int64, asset string, scale uint8) {
-			f := Funds{Of: owner.Project.Path, ofBorn: owner.Project.Born, Asset: asset, Scale: scale}
+			f := Funds{Project: owner.Project.Path, projectID: owner.Project.NodeID, Asset: asset, Scale: scale}
 			if start <= period.Last && end > latestEnd {
 				ended, latestEnd = f, end
 			}

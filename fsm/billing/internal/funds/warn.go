@@ -137,11 +137,11 @@ func warnOfBudget(tx *command.Tx, projectPath path.Path) {
 	}
 	month, _ := calendar.Month(tx.Time)
 	for _, payer := range present {
-		if payer.Most == money.Max || !notify.Enabled(tx) {
+		if payer.MonthlyBudget == money.Max || !notify.Enabled(tx) {
 			continue
 		}
 		used := BudgetAt(projectPath, month, payer.Asset).UsedBy(tx, payer.Accounts)
-		reached := budgetThreshold{budget: payer.Most, percent: reachedThreshold(used, payer.Most)}
+		reached := budgetThreshold{budget: payer.MonthlyBudget, percent: reachedThreshold(used, payer.MonthlyBudget)}
 		if len(present) > 1 {
 			reached.resource = payer.Resources[0]
 		}
@@ -183,6 +183,6 @@ func (w *budgetWarning) announce(tx *command.Tx, reached budgetThreshold, payer 
 		status = strconv.Itoa(lowPercent) + "% used"
 	}
 	NotifyManager(tx, w.project, kind, name+" of "+string(w.project)+" for "+schema.MonthName(w.month)+" is "+status, hint,
-		notify.Detail{Key: "budget", Value: payer.Most.Format(payer.Scale) + " " + payer.Asset},
+		notify.Detail{Key: "budget", Value: payer.MonthlyBudget.Format(payer.Scale) + " " + payer.Asset},
 		notify.Detail{Key: "used", Value: used.Format(payer.Scale) + " " + payer.Asset})
 }

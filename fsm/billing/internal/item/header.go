@@ -132,7 +132,7 @@ func (ownFunds *Funds) fields(f kv.Fields) kv.Fields {
 
 // matches reports whether the funds equal a snapshot. It ignores the budget, which can change at any time.
 func (ownFunds *Funds) matches(s *funds.Snapshot) bool {
-	return !ownFunds.Inherited && ownFunds.Of == s.Of && ownFunds.Tariff == s.Tariff && slices.Equal(ownFunds.Allocations, s.Allocations) &&
+	return !ownFunds.Inherited && ownFunds.Project == s.Project && ownFunds.Tariff == s.Tariff && slices.Equal(ownFunds.Allocations, s.Allocations) &&
 		slices.Equal(ownFunds.Accounts, s.Accounts) && slices.Equal(ownFunds.Shares, s.Shares)
 }
 
@@ -151,7 +151,7 @@ func (header *Header) addFunds(s funds.Snapshot) uint32 {
 		return uint32(i)
 	}
 	if len(header.Funds) >= maxFunds && !s.IsEmpty() {
-		return header.addFunds(funds.Snapshot{Of: s.Of, Tariff: s.Tariff, Scale: s.Scale})
+		return header.addFunds(funds.Snapshot{Project: s.Project, Tariff: s.Tariff, Scale: s.Scale})
 	}
 	header.Funds = append(header.Funds, Funds{Snapshot: s})
 	return uint32(len(header.Funds) - 1)

@@ -17,7 +17,7 @@ import (
 // NewPosting returns a posting for the bill's month, without an account.
 func (b *Bill) NewPosting(kind posting.Kind, asset string, amount *big.Int) posting.Posting {
 	return posting.Posting{
-		UsageMonth: b.Key.Month, Project: tree.Ref{Path: b.Row.ProjectPath, Born: b.Key.Project}, Resource: b.Row.ResourcePath,
+		UsageMonth: b.Key.Month, Project: tree.Ref{Path: b.Row.ProjectPath, NodeID: b.Key.Project}, Resource: b.Row.ResourcePath,
 		Kind: kind, Asset: asset, Amount: amount,
 	}
 }

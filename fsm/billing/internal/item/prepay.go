@@ -43,7 +43,7 @@ func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Reco
 		it.SetPayment(payment)
 
 		p := posting.Posting{
-			Kind: posting.Payment, UsageMonth: it.UsageMonth(), Project: tree.Ref{Path: row.ProjectPath, Born: row.Key.Project},
+			Kind: posting.Payment, UsageMonth: it.UsageMonth(), Project: tree.Ref{Path: row.ProjectPath, NodeID: row.Key.Project},
 			Resource: row.ResourcePath, Account: hold.Account, Asset: ownFunds.Asset, Amount: part.Big(), Step: step,
 		}
 		if p.UsageMonth != row.Key.Month || header.IsClosed {
@@ -71,7 +71,7 @@ func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Reco
 // funds, which happens if the dates of the funds have changed since the money was reserved.
 func (ownFunds *Funds) sourceOf(r kv.Reader, hold *funds.Hold) (source fill.Source, ok bool) {
 	if hold.Budget.Payer != "" {
-		return ownFunds.Payer(), hold.Budget.Payer == ownFunds.Of.Path && slices.Contains(ownFunds.Accounts, hold.Account)
+		return ownFunds.Payer(), hold.Budget.Payer == ownFunds.Project.Path && slices.Contains(ownFunds.Accounts, hold.Account)
 	}
 	a, _ := funds.AllocationOfAccount(r, hold.Account.ID)
 	return AllocationSource(&a), slices.Contains(ownFunds.Allocations, a.ID)

@@ -148,7 +148,7 @@ func (ownFunds *Funds) includes(source *fill.Source) bool {
 	if source.Kind == fill.Allocation {
 		return slices.Contains(ownFunds.Allocations, source.Allocation)
 	}
-	isSamePayer := source.Kind == fill.Payer && source.Of == ownFunds.Of
+	isSamePayer := source.Kind == fill.Payer && source.Of == ownFunds.Project
 	return isSamePayer && slices.Equal(source.Accounts, ownFunds.Accounts) && slices.Equal(source.Shares, ownFunds.Shares)
 }
 

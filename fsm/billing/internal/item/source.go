@@ -30,12 +30,12 @@ func AllocationSource(a *funds.Allocation) fill.Source {
 
 // PayerSource returns the payer of a project as a source.
 func PayerSource(of tree.Ref, payer *project.Payer) fill.Source {
-	return fill.Source{Kind: fill.Payer, Of: of, Asset: payer.Asset, Accounts: payer.Accounts, Shares: payer.Shares, Budget: payer.Most}
+	return fill.Source{Kind: fill.Payer, Of: of, Asset: payer.Asset, Accounts: payer.Accounts, Shares: payer.Shares, Budget: payer.MonthlyBudget}
 }
 
 // Payer returns the payer of the funds, which has no accounts if there is none.
 func (ownFunds *Funds) Payer() fill.Source {
-	return fill.Source{Kind: fill.Payer, Of: ownFunds.Of, Asset: ownFunds.Asset, Accounts: ownFunds.Accounts, Shares: ownFunds.Shares, Budget: ownFunds.Budget}
+	return fill.Source{Kind: fill.Payer, Of: ownFunds.Project, Asset: ownFunds.Asset, Accounts: ownFunds.Accounts, Shares: ownFunds.Shares, Budget: ownFunds.Budget}
 }
 
 // AddSource returns the position of a source, and adds it if it is new.

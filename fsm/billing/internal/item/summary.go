@@ -99,7 +99,7 @@ func (b *Bill) Summary() *bill.Summary {
 			sums.RefundDue.Sub(sums.RefundDue, it.Cost)
 		}
 		if !ownFunds.IsEmpty() || ownFunds.Inherited || sums.Due.Sign() == 0 {
-			sums.Payer = ownFunds.Of.Path
+			sums.Payer = ownFunds.Project.Path
 		}
 	}
 	for _, p := range s.Payments {
@@ -120,7 +120,7 @@ func (b *Bill) AllowanceShare(state *funds.AllowanceState) (due, paid *big.Int) 
 	due, paid = new(big.Int), new(big.Int)
 	for _, it := range b.ItemsIn(state.Asset) {
 		ownFunds := b.FundsOf(it)
-		if ownFunds.Of.Born != state.Key.Project {
+		if ownFunds.Project.NodeID != state.Key.Project {
 			continue
 		}
 		paid.Add(paid, it.Paid())

@@ -105,7 +105,7 @@ func (b *Bill) maxFromAllocation(a *funds.Allocation) *big.Int {
 func (b *Bill) findHolds() (found []fill.Hold) {
 	seen := map[uint64]bool{0: true}
 	for _, source := range b.Sources {
-		owner := source.Of.Born
+		owner := source.Of.NodeID
 		if seen[owner] {
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 )
 
 // A usage record belongs to a series (a plan and a set of labels), and adds to the monthly bill of its project. To count
-// a record is to add it to that bill. Maps with a uint64 key use the unique id (Born) of a project or resource.
+// a record is to add it to that bill. Maps with a uint64 key use the unique id (NodeID) of a project or resource.
 
 // Batch counts or corrects the records of one command. It caches what it reads, and remembers which bills
 // have changed.

@@ -33,7 +33,7 @@ func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
 		if slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.Function != plan.Sum }) {
 			return fault.Conflict.New("plan %s of %s cannot charge a one-time fee: all its metrics must be sums", s.Plan, s.Resource)
 		}
-		key := SeenKeyOf(tree.Find(tx, s.Resource).Born, s.Source, s.ID)
+		key := SeenKeyOf(tree.Find(tx, s.Resource).NodeID, s.Source, s.ID)
 		reason := outcomeDuplicate
 		if _, taken := bill.RecordsSeen.Find(tx, key); !taken {
 			reason = batch.count(&s, key, CountOptions{prepaid: tx.Format >= admission.Format})

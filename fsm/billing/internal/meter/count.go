@@ -16,7 +16,7 @@ import (
 
 // This file counts one usage record. The plan turns the record's measures into a quantity for each metric. Each quantity
 // is added to the total of the record's series (its plan and labels), to the bill's line for the metric, and to the
-// bill's item for the record's days. Born is the unique id of a project or resource.
+// bill's item for the record's days. NodeID is the unique id of a project or resource.
 
 // The reasons for which a record can be rejected.
 const (
@@ -81,7 +81,7 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 	if version == nil {
 		return reasonNoPlan
 	}
-	if version.FailWithoutPrice && !options.paid && batch.lacksPrice(projectNode.Born, s, versions, version) {
+	if version.FailWithoutPrice && !options.paid && batch.lacksPrice(projectNode.NodeID, s, versions, version) {
 		return reasonNoPrice
 	}
 	measures, ok := s.ScaledMeasures(version.Digits)
@@ -108,7 +108,7 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 	month, _ := calendar.Month(s.End)
 	series := &bill.Series{
 		SeriesNames: bill.SeriesNames{
-			Project: projectNode.Born, Resource: key.Resource, Plan: s.Plan,
+			Project: projectNode.NodeID, Resource: key.Resource, Plan: s.Plan,
 			Instance: s.Instance, Space: s.Space, Consumer: s.Consumer,
 		},
 		Paths: schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource},
@@ -127,7 +127,7 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 	}
 	r := bill.Record{
 		Key: bill.RecordKey{End: s.End, ID: batch.tx.NewID()}, Seen: key,
-		ContentHash: s.contentHash(), Source: s.Source, ID: s.ID, Project: projectNode.Born, Series: series.ID,
+		ContentHash: s.contentHash(), Source: s.Source, ID: s.ID, Project: projectNode.NodeID, Series: series.ID,
 		Start: s.Start, Counted: batch.tx.Time, Version: version.ID.Version,
 		Quantities: quantities, Region: s.Region, Paid: options.paid,
 		Origin: options.origin, Prepaid: options.prepaid, Slurm: bill.SlurmMark{Task: s.SlurmTask},

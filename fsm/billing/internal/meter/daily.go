@@ -40,7 +40,7 @@ func (batch *Batch) subtractFromDailySums(r *bill.Record) {
 		batch.attribution.assign(r.Seen, personOfOldRecord(batch.tx, s, r))
 		return
 	}
-	batch.attribution.assign(r.Seen, tree.Ref{Born: r.Person}) // the person's path is already stored
+	batch.attribution.assign(r.Seen, tree.Ref{NodeID: r.Person}) // the person's path is already stored
 	batch.sums.Subtract(batch.tx, s, version, r)
 }
 

@@ -40,7 +40,7 @@ func (batch *Batch) findRenamed(s SubmittedRecord, resource uint64) *pb.UsageRes
 		original, ok := bill.RecordsSeen.Find(batch.tx, SeenKeyOf(resource, s.Source, s.ID))
 		// Check when the record was counted, because other principals may have had that path before or after the caller.
 		index := original.Key.ID.Index
-		if ok && index >= tree.IndexOfBirth(caller.Born) && tree.NearestAsOf(batch.tx, former, index).Path != former {
+		if ok && index >= tree.IndexOfBirth(caller.NodeID) && tree.NearestAsOf(batch.tx, former, index).Path != former {
 			batch.original = original.Key
 			return &pb.UsageResult{State: outcomeDuplicate, Differs: original.ContentHash != s.contentHash(), FirstIndex: index}
 		}

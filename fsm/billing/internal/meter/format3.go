@@ -98,7 +98,7 @@ func (batch *Batch) chargeImportedFormat3() {
 	for _, key := range batch.Bills {
 		b, _ := bill.Table.Get(tx, key)
 		if f, ok := funds.FundsInMonth(tx, b.ProjectPath, b.ResourcePath, batch.Versions(key.Resource, key.Plan), tx.Time); ok && !b.HasPayer() {
-			b.SetPayer(f.Of, f.BillPayer())
+			b.SetPayer(f.Project, f.BillPayer())
 			bill.Table.Put(tx.Tx, b)
 		}
 	}

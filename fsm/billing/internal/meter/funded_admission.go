@@ -61,7 +61,7 @@ func (batch *Batch) admitRecords() error {
 }
 
 func (batch *Batch) admissionOf(r *recordToPay) *funds.Admission {
-	a := &funds.Admission{Project: tree.Ref{Path: r.series.ProjectPath, Born: r.Project}, Resource: r.series.ResourcePath}
+	a := &funds.Admission{Project: tree.Ref{Path: r.series.ProjectPath, NodeID: r.Project}, Resource: r.series.ResourcePath}
 	person := batch.attribution.personOf(batch.tx, r.series, &r.Record)
 	if person.Find(batch.tx) != nil {
 		a.Person = person
@@ -108,7 +108,7 @@ func (batch *Batch) checkParentCaps() error {
 		}
 		validFunds := batch.timelineOf(r.series).At(min(r.Key.End, batch.tx.Time))
 		version := &batch.Versions(r.series.Resource, r.series.Plan)[r.Version-1]
-		isPaidByParent := validFunds.Of != "" && validFunds.Of != r.series.ProjectPath
+		isPaidByParent := validFunds.Project != "" && validFunds.Project != r.series.ProjectPath
 		if !isPaidByParent || batch.costIn(validFunds.Asset, r.series, version, &r.Record).Sign() <= 0 {
 			continue
 		}

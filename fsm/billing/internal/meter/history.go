@@ -40,7 +40,7 @@ func (m *loadedMonth) isLoading(r kv.Reader, now int64) bool {
 }
 
 // IsLoading reports whether imports can still add to the statements of a closed month from first to last.
-func IsLoading(v *command.Reading, first, last int64) bool {
+func IsLoading(v *command.ReadView, first, last int64) bool {
 	for loaded := range loadedMonths.Between(v, schema.NodeID(first), schema.NodeID(last+1)) {
 		if loaded.isLoading(v, v.Time) {
 			return true

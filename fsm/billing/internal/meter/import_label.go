@@ -103,7 +103,7 @@ func (batch *Batch) submitLabelled(label *pb.ImportLabel, records []*pb.UsageRec
 	if err != nil {
 		return nil, err
 	}
-	key := importKey{resource.Born, label.Name}
+	key := importKey{resource.NodeID, label.Name}
 	caller := tree.RefTo(batch.tx, batch.tx.Caller.Principal)
 	imp, exists := importsByName.Find(batch.tx, key)
 	switch {
@@ -111,7 +111,7 @@ func (batch *Batch) submitLabelled(label *pb.ImportLabel, records []*pb.UsageRec
 		imp = labelledImport{id: batch.tx.NewID(), key: key, file: label.File, by: caller, started: batch.tx.Time}
 	case imp.closed:
 		return nil, fault.Conflict.New("the import %s was undone: a new import needs another name", label.Name)
-	case imp.by.Born != caller.Born:
+	case imp.by.NodeID != caller.NodeID:
 		return nil, fault.Conflict.New("an import named %s already exists and belongs to someone else: choose another name", label.Name)
 	}
 	options.origin, options.Derived = bill.ImportOrigin{ID: imp.id}, !label.ReplaceVoided
@@ -176,12 +176,12 @@ func importHasRecords(r kv.Reader, id command.ID) bool {
 
 // ImportOf returns the name of the import that counted a record, or "", and whether the caller ran that import. Like
 // [bill.Record.SentByCaller], it does not count a caller whose API key is limited to certain paths.
-func ImportOf(v *command.Reading, r *bill.Record) (name string, isCallers bool) {
+func ImportOf(v *command.ReadView, r *bill.Record) (name string, isCallers bool) {
 	if r.Origin.ID == (command.ID{}) {
 		return "", false
 	}
 	imp, ok := imports.Get(v, r.Origin.ID)
-	isCallers = ok && imp.by.Born != 0 && imp.by.Born == tree.RefTo(v, v.Caller.Principal).Born
+	isCallers = ok && imp.by.NodeID != 0 && imp.by.NodeID == tree.RefTo(v, v.Caller.Principal).NodeID
 	return imp.key.name, isCallers && !identity.LimitsOf(v, &v.Caller).HasPaths()
 }
 
@@ -195,7 +195,7 @@ func maySeeImports(_ kv.Reader, req *pb.UsageImportsRequest) ([]command.Need, er
 	return command.Public(nil, req)
 }
 
-func listImports(v *command.Reading, req *pb.UsageImportsRequest) (*pb.UsageImportsResponse, error) {
+func listImports(v *command.ReadView, req *pb.UsageImportsRequest) (*pb.UsageImportsResponse, error) {
 	p, _ := schema.ParseResource(req.Resource)
 	err := acl.Any(v, &v.Caller, v.Time,
 		command.Need{Operation: command.Read, Path: p},
@@ -215,7 +215,7 @@ func listImports(v *command.Reading, req *pb.UsageImportsRequest) (*pb.UsageImpo
 	}
 	res := &pb.UsageImportsResponse{LabelsAccepted: true, SlurmTasksAccepted: true}
 	names := acl.NamesFor(v, &v.Caller, v.Time)
-	for imp := range importsByResource.Scan(v, schema.NodeID(resource.Born), before, true) {
+	for imp := range importsByResource.Scan(v, schema.NodeID(resource.NodeID), before, true) {
 		if len(res.Imports) == limit {
 			res.Cursor = schema.EncodeCursor(before.Fields)
 			break

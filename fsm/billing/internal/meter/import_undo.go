@@ -34,7 +34,7 @@ func undoImport(tx *command.Tx, req *pb.UndoImportRequest) (*pb.UndoImportRespon
 	if err != nil {
 		return nil, err
 	}
-	imp, ok := importsByName.Find(tx, importKey{resource.Born, req.Name})
+	imp, ok := importsByName.Find(tx, importKey{resource.NodeID, req.Name})
 	if !ok {
 		return nil, fault.NotFound.New(`%s has no import %s: see "acquired usage imports"`, resource.Path, req.Name).With("name", req.Name)
 	}

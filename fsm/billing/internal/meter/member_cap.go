@@ -117,7 +117,7 @@ func (batch *Batch) chargeRecord(caps *funds.ProjectCaps, member tree.Ref, s *bi
 	if member.Find(batch.tx) == nil {
 		return
 	}
-	key := funds.MemberKey{Project: caps.Project, Member: member.Born}
+	key := funds.MemberKey{Project: caps.Project, Member: member.NodeID}
 	charge := capCharge{of: key, period: caps.Period, cost: batch.costIn(caps.Asset, s, version, r)}
 	if charge.cost.Sign() != 0 {
 		cappedRecords.Put(batch.tx.Tx, cappedRecord{r.Key, member, charge})
@@ -169,7 +169,7 @@ func takeCappedRecord(tx *command.Tx, r *bill.Record) (charge cappedRecord, ok b
 
 // countForCap adds usage that another domain charges for to the use of its person.
 func (p *Paid) countForCap(tx *command.Tx, end int64) {
-	if caps := capsCounting(tx, tree.RefTo(tx, p.Project).Born, end); caps != nil {
+	if caps := capsCounting(tx, tree.RefTo(tx, p.Project).NodeID, end); caps != nil {
 		chargePurchase(tx, caps, p.Person.Find(tx), p.Charge)
 	}
 }
@@ -184,7 +184,7 @@ func chargePurchase(tx *command.Tx, caps *funds.ProjectCaps, member *tree.Node, 
 		if hold, _ := ledger.FindDomainHold(tx, funds.HoldName(name, 0)); hold.Asset != caps.Asset {
 			return
 		}
-		key := funds.MemberKey{Project: caps.Project, Member: member.Born}
+		key := funds.MemberKey{Project: caps.Project, Member: member.NodeID}
 		c = cappedPurchase{name, capCharge{of: key, period: caps.Period, cost: new(big.Int)}}
 	}
 	c.add(tx, charge.Cost.Big())

@@ -128,7 +128,7 @@ func (s *capSummer) skipNewNames() {
 		}
 		taken, known := isTaken[row.Key.Label]
 		if !known {
-			taken = consumerOf(s.tx, row.Key.HeldName(s.tx), s.caps.Period).Born != 0
+			taken = consumerOf(s.tx, row.Key.HeldName(s.tx), s.caps.Period).NodeID != 0
 			isTaken[row.Key.Label] = taken
 		}
 		if !taken {

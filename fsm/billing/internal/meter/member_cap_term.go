@@ -47,10 +47,10 @@ var (
 
 // CountTerm counts the price of a prepaid term against the cap of the purchase's person.
 func CountTerm(tx *command.Tx, p *funds.Purchase, start int64, asset string, price money.Amount) {
-	if p.Purpose.Person.Born == 0 {
+	if p.Purpose.Person.NodeID == 0 {
 		return
 	}
-	t := prepaidTerm{key: termKey{start, p.Name}, project: p.Purpose.Project.Born, buyer: p.Purpose.Person, asset: asset, price: price}
+	t := prepaidTerm{key: termKey{start, p.Name}, project: p.Purpose.Project.NodeID, buyer: p.Purpose.Person, asset: asset, price: price}
 	prepaidTerms.Put(tx.Tx, t)
 	if caps := capsCounting(tx, t.project, start); caps != nil {
 		t.charge(tx, caps)
@@ -71,7 +71,7 @@ func (t *prepaidTerm) charge(tx *command.Tx, caps *funds.ProjectCaps) {
 	if t.asset != caps.Asset || t.buyer.Find(tx) == nil {
 		return
 	}
-	member := funds.MemberKey{Project: caps.Project, Member: t.buyer.Born}
+	member := funds.MemberKey{Project: caps.Project, Member: t.buyer.NodeID}
 	charge := cappedPurchase{t.key.purchase, capCharge{member, caps.Period, new(big.Int)}}
 	charge.add(tx, new(big.Int).Mul(t.price.Big(), schema.Pow10(9)))
 }

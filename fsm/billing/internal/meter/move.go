@@ -57,7 +57,7 @@ func (batch *Batch) CheckMovable(r *bill.Record, target *tree.Node) error {
 		return fault.Conflict.New("run %s is too old to be moved: the records of %s are no longer kept", r.ID, schema.MonthName(r.Key.End))
 	case slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.IsContinuous() }):
 		return fault.Conflict.New("run %s cannot be moved, because the plan %s has a gauge or an interval: void it, and submit a corrected record", r.ID, s.Plan)
-	case version.FailWithoutPrice && !plan.IsUncharged(s.Plan) && batch.lacksPrice(target.Born, inTarget, versions, version):
+	case version.FailWithoutPrice && !plan.IsUncharged(s.Plan) && batch.lacksPrice(target.NodeID, inTarget, versions, version):
 		return fault.Conflict.New("run %s cannot be moved: the plan %s has no price in the asset that %s pays in", r.ID, s.Plan, target.Path)
 	case !plan.IsUncharged(s.Plan) && !batch.hasFundsFor(s.MovedTo(target), &moved) && batch.isCharged(s, r):
 		return fault.Conflict.New("run %s cannot be moved: %s had no funds for %s when it ran, so it would be free. Give the project funds that start by %s, or refund the job",

@@ -81,7 +81,7 @@ func (p *Paid) Record(tx *command.Tx) {
 		return
 	}
 	batch := NewBatch(tx)
-	if p.Person.Born != 0 {
+	if p.Person.NodeID != 0 {
 		batch.attribution.assign(key, p.Person)
 	}
 	refusal := batch.count(&s, key, CountOptions{paid: true, version: p.Plan.Version})

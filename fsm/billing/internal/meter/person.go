@@ -19,9 +19,9 @@ import (
 // This file decides which person a usage record belongs to. The record names its consumer by a path or a Unix name, and
 // names can pass from one person to another. The record belongs to whoever held the name when the usage began, however
 // late it arrives. Each period in which someone held the name (a tenure.Period) gets separate series, so that no total
-// mixes two people. Born is a principal's unique id.
+// mixes two people. NodeID is a principal's unique id.
 
-// attribution is what a batch knows about the persons of its records. A Ref without a Born is nobody.
+// attribution is what a batch knows about the persons of its records. A Ref without a NodeID is nobody.
 type attribution struct {
 	// periods caches the period in which each name was last used, and byName its holder.
 	periods map[string]tenure.Period
@@ -90,12 +90,12 @@ func (a *attribution) periodOf(tx *command.Tx, name string, key bill.SeenKey, at
 		a.periods[name] = period
 	}
 	// If the name has changed hands and someone else held it at that time, use the known person's latest period.
-	person := a.byRecord[key].Born
+	person := a.byRecord[key].NodeID
 	hasChangedHands := period.Since != 0 || !period.IsPresent()
-	if person == 0 || !hasChangedHands || period.Holder.Born == person {
+	if person == 0 || !hasChangedHands || period.Holder.NodeID == person {
 		return period
 	}
-	if presentHolder(tx, name).Born == person {
+	if presentHolder(tx, name).NodeID == person {
 		return tenure.Present(tx, name)
 	}
 	if last, ok := tenure.LastOf(tx, name, person); ok {
@@ -120,7 +120,7 @@ func periodOfStart(r kv.Reader, names bill.SeriesNames, own tenure.Period) tenur
 }
 
 // consumerOf returns the principal that a consumer names by path or Unix name, or a zero Ref. If the principal was
-// created after the record was counted, it merely has the same name, and is returned with a zero Born.
+// created after the record was counted, it merely has the same name, and is returned with a zero NodeID.
 func consumerOf(tx *command.Tx, consumer bill.HeldName, counted command.ID) tree.Ref {
 	var period tenure.Period
 	if tx.Format >= tenure.Format {
@@ -136,8 +136,8 @@ func consumerOf(tx *command.Tx, consumer bill.HeldName, counted command.ID) tree
 			person.Path = n.Path
 		}
 	}
-	if tree.IndexOfBirth(person.Born) > counted.Index {
-		person.Born = 0
+	if tree.IndexOfBirth(person.NodeID) > counted.Index {
+		person.NodeID = 0
 	}
 	return person
 }

@@ -39,7 +39,7 @@ func ownsRecord(r kv.Reader, p *personal.Person, record *bill.Record) bool {
 		return false
 	}
 	s := bill.AllSeries.Ref(r, record.Series)
-	return s != nil && past.MayName(p, s.Consumer) && daily.WhoseRecord(r, s, record).Person.Born == p.ID
+	return s != nil && past.MayName(p, s.Consumer) && daily.WhoseRecord(r, s, record).Person.NodeID == p.ID
 }
 
 // exportRecord leaves out the records of others that the person has only voided.
@@ -72,7 +72,7 @@ func eraseRecord(tx *command.Tx, p *personal.Person, r *bill.Record) bool {
 
 func ownsFailed(r kv.Reader, p *personal.Person, f *FailedRecord) bool {
 	s := &f.Submitted
-	return past.MayName(p, s.Consumer) && past.Holder(r, s.Consumer, tenure.ReportedTime(s.Start)).Born == p.ID
+	return past.MayName(p, s.Consumer) && past.Holder(r, s.Consumer, tenure.ReportedTime(s.Start)).NodeID == p.ID
 }
 
 func exportFailed(_ kv.Reader, _ *personal.Person, f *FailedRecord, out *personal.Record) {

@@ -27,7 +27,7 @@ var CorrectPrice = command.Since(3, command.Audited(
 
 // PreviewPrice returns what CorrectPrice would change.
 var PreviewPrice = command.DefineQuery(&schema.Commands, "usage.preview_price", mayPreviewPrice,
-	func(v *command.Reading, req *pb.CorrectPriceRequest) (*pb.CorrectPriceResponse, error) {
+	func(v *command.ReadView, req *pb.CorrectPriceRequest) (*pb.CorrectPriceResponse, error) {
 		batch := NewBatch(v.Trial(max(3, system.CurrentFormat(v))))
 		if err := batch.repriceAtOnce(req); err != nil {
 			return nil, err
@@ -132,7 +132,7 @@ func (batch *Batch) planRepricing(req *pb.CorrectPriceRequest) (job bill.Reprici
 	if err != nil {
 		return job, nil, err
 	}
-	versions := batch.Versions(resource.Born, req.Name)
+	versions := batch.Versions(resource.NodeID, req.Name)
 	onlyIndex := versions.IndexOf(req.Version)
 	if len(versions) == 0 || req.Version != 0 && onlyIndex < 0 {
 		return job, nil, plan.VersionNotFound(req.Resource, req.Name, req.Version)
@@ -167,7 +167,7 @@ func (batch *Batch) planRepricing(req *pb.CorrectPriceRequest) (job bill.Reprici
 		return job, nil, fault.NotFound.New("no matching price found for metric %s of plan %s from %s to %s",
 			req.Metric, req.Name, schema.MonthName(from), schema.MonthName(until-1))
 	}
-	return bill.Repricing{Resource: resource.Born, Plan: req.Name, Metric: req.Metric, From: from, Until: until}, changed, nil
+	return bill.Repricing{Resource: resource.NodeID, Plan: req.Name, Metric: req.Metric, From: from, Until: until}, changed, nil
 }
 
 // watchRepricedBills takes a snapshot of each bill on which a line may have usage that is being repriced.

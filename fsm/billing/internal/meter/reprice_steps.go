@@ -25,7 +25,7 @@ const (
 
 // CheckNotRepricing returns a fault while a price of the resource is being corrected.
 func CheckNotRepricing(r kv.Reader, resource *tree.Node) error {
-	if job := bill.Repricings.Ref(r, schema.NodeID(resource.Born)); job != nil {
+	if job := bill.Repricings.Ref(r, schema.NodeID(resource.NodeID)); job != nil {
 		return fault.Conflict.New("the price of %s in plan %s of %s is still being corrected: try again in a minute",
 			job.Metric, job.Plan, resource.Path).With("path", string(resource.Path))
 	}

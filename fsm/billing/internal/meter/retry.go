@@ -68,7 +68,7 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 	source := cmp.Or(req.Source, string(tx.Caller.Principal))
 	var failures []FailedRecord
 	for _, id := range req.Ids {
-		key := SeenKeyOf(node.Born, source, id)
+		key := SeenKeyOf(node.NodeID, source, id)
 		if failure, ok := failuresSeen.Find(tx, key); ok {
 			failures = append(failures, failure)
 			continue
@@ -80,7 +80,7 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 	}
 	if len(req.Ids) == 0 {
 		after, _ := schema.DecodeCursor(req.After, (*command.ID).Fields)
-		for failure := range FailuresByResource.Scan(tx, schema.NodeID(node.Born), after, false) {
+		for failure := range FailuresByResource.Scan(tx, schema.NodeID(node.NodeID), after, false) {
 			if len(failures) == schema.MaxRecords {
 				res.Next = schema.EncodeCursor(after.Fields)
 				break
@@ -134,7 +134,7 @@ func discard(tx *command.Tx, req *pb.DiscardUsageRequest) (*pb.DiscardUsageRespo
 		return nil, command.NotFound(resource)
 	}
 	for _, id := range req.Ids {
-		f, ok := failuresSeen.Find(tx, SeenKeyOf(n.Born, cmp.Or(req.Source, string(tx.Caller.Principal)), id))
+		f, ok := failuresSeen.Find(tx, SeenKeyOf(n.NodeID, cmp.Or(req.Source, string(tx.Caller.Principal)), id))
 		if !ok {
 			return nil, failedRecordNotFound(tx, req.Source, id)
 		}
@@ -142,7 +142,7 @@ func discard(tx *command.Tx, req *pb.DiscardUsageRequest) (*pb.DiscardUsageRespo
 		failedLimit.Release(tx, f.ID)
 	}
 	res := &pb.DiscardUsageResponse{Index: tx.Index, Discarded: uint64(len(req.Ids))}
-	return res, countFailed(tx, n.Born, -int64(len(req.Ids)))
+	return res, countFailed(tx, n.NodeID, -int64(len(req.Ids)))
 }
 
 func noteDiscard(req *pb.DiscardUsageRequest) *command.Note {

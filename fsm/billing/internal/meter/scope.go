@@ -45,7 +45,7 @@ func (s Scope) CheckExists(r kv.Reader) error {
 }
 
 // CheckReadable returns a fault if the caller may Read neither the project nor the resource.
-func (s Scope) CheckReadable(v *command.Reading) error {
+func (s Scope) CheckReadable(v *command.ReadView) error {
 	var needs []command.Need
 	for _, p := range [...]path.Path{s.Project, s.Resource} {
 		if p != "" {
@@ -70,7 +70,7 @@ func (s Scope) Series(r kv.Reader) iter.Seq[bill.Series] {
 			return
 		}
 		for n := range tree.Subtree(r, top, "") {
-			for series := range index.Scan(r, schema.NodeID(n.Born), nil, false) {
+			for series := range index.Scan(r, schema.NodeID(n.NodeID), nil, false) {
 				if (s.Resource == "" || s.Resource.Covers(series.ResourcePath)) && !yield(series) {
 					return
 				}
@@ -81,7 +81,7 @@ func (s Scope) Series(r kv.Reader) iter.Seq[bill.Series] {
 
 // Records returns the records of the project or resource itself, newest first, or the one that the request
 // names.
-func (s Scope) Records(v *command.Reading, req *pb.UsageRecordsRequest, before bill.RecordKey) iter.Seq[bill.Record] {
+func (s Scope) Records(v *command.ReadView, req *pb.UsageRecordsRequest, before bill.RecordKey) iter.Seq[bill.Record] {
 	indexes := CountedIndexes
 	if req.Voided {
 		indexes = VoidedIndexes
@@ -93,7 +93,7 @@ func (s Scope) Records(v *command.Reading, req *pb.UsageRecordsRequest, before b
 		return s.recordsBefore(v, indexes, before)
 	}
 	return func(yield func(bill.Record) bool) {
-		key := SeenKeyOf(tree.Find(v, s.Resource).Born, cmp.Or(req.Source, string(v.Caller.Principal)), req.Id)
+		key := SeenKeyOf(tree.Find(v, s.Resource).NodeID, cmp.Or(req.Source, string(v.Caller.Principal)), req.Id)
 		r, ok := bill.RecordsSeen.Find(v, key)
 		if !ok && req.Source == "" {
 			r, ok = bill.RecordsSeen.Find(v, SeenKeyOf(key.Resource, SaleSource, req.Id))
@@ -106,20 +106,20 @@ func (s Scope) Records(v *command.Reading, req *pb.UsageRecordsRequest, before b
 
 func (s Scope) recordsBefore(r kv.Reader, indexes RecordIndexes, before bill.RecordKey) iter.Seq[bill.Record] {
 	if s.Project == "" {
-		return indexes.ByResource.Scan(r, schema.NodeID(tree.Find(r, s.Resource).Born), before, true)
+		return indexes.ByResource.Scan(r, schema.NodeID(tree.Find(r, s.Resource).NodeID), before, true)
 	}
-	project := tree.Find(r, s.Project).Born
+	project := tree.Find(r, s.Project).NodeID
 	if s.Resource == "" {
 		return indexes.ByProject.Scan(r, schema.NodeID(project), before, true)
 	}
 	resources := resourcesUsedBy(r, project, func(l *bill.Line) bool { return l.ResourcePath == s.Resource })
-	resources = append(resources, tree.Find(r, s.Resource).Born) // a record need not have a line
+	resources = append(resources, tree.Find(r, s.Resource).NodeID) // a record need not have a line
 	return indexes.ofProjectOn(r, project, resources, before)
 }
 
 // voidedRecords returns the voided records that may have the request's id.
 func (s Scope) voidedRecords(r kv.Reader, req *pb.UsageRecordsRequest, before bill.RecordKey) iter.Seq[bill.Record] {
-	sources, isComplete := sourcesOf(r, tree.Find(r, s.Resource).Born, req.Source)
+	sources, isComplete := sourcesOf(r, tree.Find(r, s.Resource).NodeID, req.Source)
 	// Scan all voided records, unless the list of the resource's sources is complete and no project is selected.
 	if !isComplete || sources.voidedFrom != 0 || s.Project != "" {
 		return s.recordsBefore(r, VoidedIndexes, before)
@@ -143,7 +143,7 @@ func (s Scope) AllRecords(r kv.Reader, from int64) iter.Seq[bill.Record] {
 			return
 		}
 		for n := range tree.Subtree(r, top, "") {
-			for record := range index.Scan(r, schema.NodeID(n.Born), bill.RecordKey{End: from}, false) {
+			for record := range index.Scan(r, schema.NodeID(n.NodeID), bill.RecordKey{End: from}, false) {
 				if !yield(record) {
 					return
 				}

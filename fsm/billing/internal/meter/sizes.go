@@ -34,7 +34,7 @@ type Sizes struct {
 
 // sizedResource is a resource with at least one plan that measures a size.
 type sizedResource struct {
-	born uint64
+	nodeID uint64
 	// gauges are keyed by the name of the plan.
 	gauges map[string]sizeGauge
 	// sums are those already computed, keyed by project, without subprojects.
@@ -68,7 +68,7 @@ func (s *Sizes) Of(project, resource path.Path, quotaUnit unit.Unit) *pb.Reporte
 	var total sizeSum
 	for _, sized := range s.resourcesUnder(resource, quotaUnit) {
 		for n := range tree.Subtree(s.r, project, "") {
-			total.add(s.ofProject(n.Born, sized))
+			total.add(s.ofProject(n.NodeID, sized))
 			if total.incomplete {
 				return total.describe()
 			}
@@ -86,9 +86,9 @@ func (s *Sizes) resourcesUnder(resource path.Path, quotaUnit unit.Unit) []sizedR
 		return found
 	}
 	for n := range tree.Subtree(s.r, resource, "") {
-		gauges := sizeGauges(s.r, n.Born, quotaUnit)
+		gauges := sizeGauges(s.r, n.NodeID, quotaUnit)
 		if len(gauges) > 0 {
-			found = append(found, sizedResource{n.Born, gauges, make(map[uint64]*sizeSum)})
+			found = append(found, sizedResource{n.NodeID, gauges, make(map[uint64]*sizeSum)})
 		}
 	}
 	s.resources[resource] = found
@@ -133,8 +133,8 @@ func (s *Sizes) ofProject(project uint64, resource sizedResource) *sizeSum {
 	}
 	sum = &sizeSum{}
 	resource.sums[project] = sum
-	from := instanceSeries{instance: InstanceKey{project: project, resource: resource.born}}
-	to := instanceSeries{instance: InstanceKey{project: project, resource: resource.born + 1}}
+	from := instanceSeries{instance: InstanceKey{project: project, resource: resource.nodeID}}
+	to := instanceSeries{instance: InstanceKey{project: project, resource: resource.nodeID + 1}}
 	for row := range instances.Between(s.r, from, to) {
 		if !s.takeLookup() {
 			sum.incomplete = true

@@ -98,7 +98,7 @@ var (
 
 	// SlurmResources has the resources with indexed Slurm jobs.
 	SlurmResources = kv.NewTable(&schema.Tables, "usage/slurm_resource", (*SlurmResource).fields,
-		func(s SlurmResource) schema.NodeID { return schema.NodeID(s.resource.Born) }, 0)
+		func(s SlurmResource) schema.NodeID { return schema.NodeID(s.resource.NodeID) }, 0)
 )
 
 // RecordIndexes are the indexes of the counted records, or those of the voided ones.
@@ -140,7 +140,7 @@ func (batch *Batch) markSlurmRun(s *bill.Series, r *bill.Record) {
 	}
 	batch.slurmResource = s.Resource
 	if SlurmResources.Ref(batch.tx, schema.NodeID(s.Resource)) == nil {
-		resource := tree.Ref{Path: s.ResourcePath, Born: s.Resource}
+		resource := tree.Ref{Path: s.ResourcePath, NodeID: s.Resource}
 		SlurmResources.Insert(batch.tx.Tx, SlurmResource{resource: resource, IndexedFrom: timeAfterAllRecords(batch.tx, s.Resource)})
 	}
 	if batch.tx.Format >= SlurmSelectorFormat {

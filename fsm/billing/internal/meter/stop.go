@@ -49,7 +49,7 @@ func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, erro
 	switch {
 	case at >= calendar.NextDay(tx.Time):
 		return nil, fault.Invalid.New("the stop time %s must not be later than today (UTC)", calendar.Format(at))
-	case tx.Time >= bill.RecordKeptUntil(tx, resource.Born, at):
+	case tx.Time >= bill.RecordKeptUntil(tx, resource.NodeID, at):
 		return nil, fault.Conflict.New("the records of %s are no longer kept: stop the instance at a later time", schema.MonthName(at))
 	}
 	cause, err := posting.NewCause(tx, req.Reason, req.RefundTo)
@@ -105,7 +105,7 @@ func RunningPoint(r kv.Reader, k bill.PointKey) (bill.Point, bool) {
 // findRunning returns the series in which an instance runs at a time. There is one, unless the
 // instance was started before format 3.
 func (batch *Batch) findRunning(resource *tree.Node, req *pb.StopUsageRequest, at int64) (running []*bill.Series, err error) {
-	for s := range bill.SeriesByResource.Scan(batch.tx, schema.NodeID(resource.Born), nil, false) {
+	for s := range bill.SeriesByResource.Scan(batch.tx, schema.NodeID(resource.NodeID), nil, false) {
 		if s.Instance != req.Instance || req.Project != "" && req.Project != string(s.ProjectPath) {
 			continue
 		}

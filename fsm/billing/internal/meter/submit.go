@@ -109,9 +109,9 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 		return nil, command.NotFound(s.Resource)
 	}
 	if s.SlurmTask != "" {
-		s = batch.matchSlurmTask(s, n.Born)
+		s = batch.matchSlurmTask(s, n.NodeID)
 	}
-	key := SeenKeyOf(n.Born, s.Source, s.ID)
+	key := SeenKeyOf(n.NodeID, s.Source, s.ID)
 	if original, ok := bill.RecordsSeen.Find(batch.tx, key); ok {
 		batch.original = original.Key
 		result := &pb.UsageResult{State: outcomeDuplicate, Differs: original.ContentHash != s.contentHash(), FirstIndex: original.Key.ID.Index}
@@ -142,12 +142,12 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 		return &pb.UsageResult{State: OutcomeRefused, Reason: reason}, nil
 	}
 	// Keep the table of failed records up to date. Most resources have none, which saves the lookup.
-	hasFailures, isCached := batch.failed[n.Born]
+	hasFailures, isCached := batch.failed[n.NodeID]
 	if !isCached {
-		count, _ := FailedCounts.Get(batch.tx, schema.NodeID(n.Born))
+		count, _ := FailedCounts.Get(batch.tx, schema.NodeID(n.NodeID))
 		hasFailures = count.N > 0
 	}
-	batch.failed[n.Born] = hasFailures || reason != ""
+	batch.failed[n.NodeID] = hasFailures || reason != ""
 	if !hasFailures && reason == "" {
 		return result, nil
 	}
@@ -158,7 +158,7 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 		result.Retried = retried
 		Failures.Delete(batch.tx.Tx, failure.ID)
 		failedLimit.Release(batch.tx, failure.ID)
-		return result, countFailed(batch.tx, n.Born, -1)
+		return result, countFailed(batch.tx, n.NodeID, -1)
 	case reason == "":
 		return result, nil
 	// The new contents replace the old, so the failed record now belongs to this call's import, if there is one.
@@ -178,5 +178,5 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 		ID: id, Seen: key, When: batch.tx.Time, Reason: reason,
 		Submitted: s.withoutErasedName(batch.tx), ImportID: options.origin.ID,
 	})
-	return &pb.UsageResult{State: outcomeFailed, Reason: reason}, countFailed(batch.tx, n.Born, 1)
+	return &pb.UsageResult{State: outcomeFailed, Reason: reason}, countFailed(batch.tx, n.NodeID, 1)
 }

@@ -76,7 +76,7 @@ func void(tx *command.Tx, req *pb.VoidUsageRequest) (*pb.VoidUsageResponse, erro
 	if err != nil {
 		return nil, err
 	}
-	list, err := findToVoid(tx, resource.Born, req)
+	list, err := findToVoid(tx, resource.NodeID, req)
 	if err != nil {
 		return nil, err
 	}

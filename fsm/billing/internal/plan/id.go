@@ -4,7 +4,7 @@ import "acquired/fsm/core/kv"
 
 // ID names a version of a plan.
 type ID struct {
-	// Resource is the unique id (Born) of the resource's node in the tree.
+	// Resource is the unique id (NodeID) of the resource's node in the tree.
 	Resource uint64
 	Name     string
 	Version  uint32

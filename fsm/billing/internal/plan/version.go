@@ -86,7 +86,7 @@ func FindVersion(r kv.Reader, resource path.Path, name string, at int64) (*Versi
 	if n == nil {
 		return nil, command.NotFound(resource)
 	}
-	if version := VersionsOf(r, n.Born, name).At(at); version != nil {
+	if version := VersionsOf(r, n.NodeID, name).At(at); version != nil {
 		return version, nil
 	}
 	return nil, fault.NotFound.New("%s has no plan %s at %s", resource, fault.Quote(name), calendar.Format(at)).With("plan", name)

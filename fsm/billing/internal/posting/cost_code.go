@@ -68,7 +68,7 @@ func (files *Files) SupplyCostCodes(tx *command.Tx) (done bool) {
 }
 
 // PreviewCostCode gives a posting of an open file the code that it would get if the file closed now.
-func (p *Posting) PreviewCostCode(v *command.Reading) {
+func (p *Posting) PreviewCostCode(v *command.ReadView) {
 	files, started := LoadFiles(v)
 	if started && p.FileMonth >= files.FirstOpen && system.CurrentFormat(v) >= closingCodeFormat {
 		p.supplyCostCode(v, v.Time)

@@ -68,7 +68,7 @@ func InFile(r kv.Reader, month int64, from Key) iter.Seq[Posting] {
 	return Table.Between(r, from, Key{fileMonth: month + 1})
 }
 
-// OfProject returns the postings in a month's file of the project whose unique id is born.
-func OfProject(r kv.Reader, month int64, born uint64) iter.Seq[Posting] {
-	return Table.Between(r, Key{fileMonth: month, project: born}, Key{fileMonth: month, project: born + 1})
+// OfProject returns the postings in a month's file of the project whose unique id is nodeID.
+func OfProject(r kv.Reader, month int64, nodeID uint64) iter.Seq[Posting] {
+	return Table.Between(r, Key{fileMonth: month, project: nodeID}, Key{fileMonth: month, project: nodeID + 1})
 }

@@ -78,8 +78,8 @@ func (n Note) Record(tx *command.Tx) {
 }
 
 // NotesOf returns the notes on a project's statement for a month.
-func NotesOf(r kv.Reader, month int64, born uint64) iter.Seq[Note] {
-	return notes.Between(r, Key{fileMonth: month, project: born}, Key{fileMonth: month, project: born + 1})
+func NotesOf(r kv.Reader, month int64, nodeID uint64) iter.Seq[Note] {
+	return notes.Between(r, Key{fileMonth: month, project: nodeID}, Key{fileMonth: month, project: nodeID + 1})
 }
 
 // AbridgeJobs returns the first few distinct ids. Shorter ones come first, which sorts numbers by value.
@@ -96,7 +96,7 @@ func AbridgeJobs(ids []string) []string {
 // Note returns the note for a posting that is exactly one correction.
 func (p *Posting) Note(kind NoteKind) Note {
 	return Note{
-		Kind: kind, Project: p.Project.Born, Month: p.FileMonth, UsageMonth: p.UsageMonth,
+		Kind: kind, Project: p.Project.NodeID, Month: p.FileMonth, UsageMonth: p.UsageMonth,
 		Resource: p.Resource, Asset: p.Asset, Reason: p.Reason, Jobs: p.Jobs, Amount: p.Amount,
 	}
 }

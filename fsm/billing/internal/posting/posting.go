@@ -96,7 +96,7 @@ type Key struct {
 // Key returns the posting's position.
 func (p Posting) Key() Key {
 	hash := sha256.Sum256(kv.Append(nil, p.identity))
-	return Key{p.FileMonth, p.Project.Born, [16]byte(hash[:])}
+	return Key{p.FileMonth, p.Project.NodeID, [16]byte(hash[:])}
 }
 
 // Fields is the [kv.Layout] of its position within the file.

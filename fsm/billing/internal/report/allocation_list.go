@@ -40,7 +40,7 @@ func maySeeAllocations(_ kv.Reader, req *pb.ListAllocationsRequest) ([]command.N
 	return command.Public(nil, req)
 }
 
-func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.ListAllocationsResponse, error) {
+func listAllocations(v *command.ReadView, req *pb.ListAllocationsRequest) (*pb.ListAllocationsResponse, error) {
 	limit, _ := command.Lines(req.Limit)
 	scope, _ := meter.ParseScope(req.Project, "")
 	if err := scope.CheckExists(v); err != nil {
@@ -60,7 +60,7 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 	isListed := func(a *funds.Allocation) bool {
 		return history.Reads(a.Project) || funds.IsOpen(v, a.Source) && readsSource(a.Source.Path)
 	}
-	// standings caches the state of each project's allocations, by the project's node id (Born).
+	// standings caches the state of each project's allocations, by the project's node id (NodeID).
 	standings := make(map[uint64]*funds.Standings)
 	for a := range allocationsAfter(v, scope.Project, after) {
 		if onlyID != 0 && a.ID != onlyID {
@@ -76,11 +76,11 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 			continue
 		}
 		if isListed(&a) {
-			if standings[a.Project.Born] == nil {
-				standings[a.Project.Born] = funds.StandingsIn(v, a.Project.Born, isListed)
+			if standings[a.Project.NodeID] == nil {
+				standings[a.Project.NodeID] = funds.StandingsIn(v, a.Project.NodeID, isListed)
 			}
 			shown := describeListed(v, &a, names, req.ByMonth)
-			standings[a.Project.Born].Describe(&a, shown)
+			standings[a.Project.NodeID].Describe(&a, shown)
 			res.Allocations = append(res.Allocations, shown)
 		}
 	}
@@ -95,7 +95,7 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 
 // describeListed describes an allocation for a list. It adds fields that the responses of commands leave out, because
 // those responses are stored.
-func describeListed(v *command.Reading, a *funds.Allocation, names *acl.Names, byMonth bool) *pb.ProjectAllocation {
+func describeListed(v *command.ReadView, a *funds.Allocation, names *acl.Names, byMonth bool) *pb.ProjectAllocation {
 	shown := a.Describe(v, names, v.Time)
 	shown.Archived = a.IsArchived(v)
 	shown.ImportedAs = a.ImportedAs
@@ -117,7 +117,7 @@ func allocationsAfter(r kv.Reader, projectPath path.Path, after uint64) iter.Seq
 			return
 		}
 		for found := false; !found && tree.IsProject(projectPath); projectPath = projectPath.Parent() {
-			for a := range funds.AllocationsOfProject(r, tree.Find(r, projectPath).Born) {
+			for a := range funds.AllocationsOfProject(r, tree.Find(r, projectPath).NodeID) {
 				found = true
 				if a.ID > after && !yield(a) {
 					return

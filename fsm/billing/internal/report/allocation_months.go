@@ -14,7 +14,7 @@ const maxProjectMonths = 5000
 
 // usedByMonth returns how much an allocation has paid for each month's usage, regardless of when it paid. It returns
 // nil if the project was removed, or if the answer would exceed maxProjectMonths.
-func usedByMonth(v *command.Reading, a *funds.Allocation) (months []*pb.UsageSubtotal) {
+func usedByMonth(v *command.ReadView, a *funds.Allocation) (months []*pb.UsageSubtotal) {
 	if a.Project.Find(v) == nil {
 		return nil
 	}
@@ -26,7 +26,7 @@ func usedByMonth(v *command.Reading, a *funds.Allocation) (months []*pb.UsageSub
 			if examined > maxProjectMonths {
 				return nil
 			}
-			paid := rechargesOf(v, tree.Ref{Path: n.Path, Born: n.Born}, month)
+			paid := rechargesOf(v, tree.Ref{Path: n.Path, NodeID: n.NodeID}, month)
 			for _, key := range paid.Keys {
 				if key.account == a.Account {
 					used.Add(month, paid.Sums[key])

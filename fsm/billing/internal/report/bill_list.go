@@ -48,7 +48,7 @@ type billCursor struct {
 
 func (c *billCursor) fields(f kv.Fields) kv.Fields { return f.Path(&c.project).With(c.bill.Fields) }
 
-func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsResponse, error) {
+func listBills(v *command.ReadView, req *pb.UsageBillsRequest) (*pb.UsageBillsResponse, error) {
 	limit, _ := command.Lines(req.Limit)
 	scope, _ := meter.ParseScope(req.Project, "")
 	after, _ := schema.DecodeCursor(req.Cursor, (*billCursor).fields)
@@ -68,8 +68,8 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 	// Most projects have no bill that is scheduled for settlement, and such projects can be skipped.
 	if req.Overdue && scope.Project == "" {
 		scheduled := bill.FindOldestScheduled(v, math.MaxInt)
-		firstMonth = func(born uint64) (int64, bool) {
-			oldest, ok := scheduled[born]
+		firstMonth = func(nodeID uint64) (int64, bool) {
+			oldest, ok := scheduled[nodeID]
 			return max(oldest, month), ok && oldest < end
 		}
 	}
@@ -103,17 +103,17 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 }
 
 // billsAfter returns the bills that follow the cursor: first those of the projects at and below top, then those of the
-// projects that were removed from there. firstMonth gets a project's node id (Born), and returns the first month to
+// projects that were removed from there. firstMonth gets a project's node id (NodeID), and returns the first month to
 // list, or false to skip the project. Months from end on are left out.
-func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64, bool),
+func billsAfter(r kv.Reader, top path.Path, firstMonth func(nodeID uint64) (int64, bool),
 	end int64, after billCursor, withRemoved bool) iter.Seq2[billCursor, bill.Bill] {
 	return func(yield func(billCursor, bill.Bill) bool) {
-		yieldBillsOf := func(p path.Path, born uint64) bool {
-			month, wanted := firstMonth(born)
+		yieldBillsOf := func(p path.Path, nodeID uint64) bool {
+			month, wanted := firstMonth(nodeID)
 			if !wanted {
 				return true
 			}
-			for b := range bill.Table.Between(r, schema.FirstBillKey(born, month), schema.FirstBillKey(born, end)) {
+			for b := range bill.Table.Between(r, schema.FirstBillKey(nodeID, month), schema.FirstBillKey(nodeID, end)) {
 				wasListed := p == after.project && string(b.Key.AppendKey(nil)) <= string(after.bill.AppendKey(nil))
 				if !wasListed && !yield(billCursor{p, b.Key}, b) {
 					return false
@@ -124,7 +124,7 @@ func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64,
 		first := after.bill.Project
 		if after.project != "" || first == 0 {
 			for n := range subtreeFrom(r, top, after.project) {
-				if !yieldBillsOf(n.Path, n.Born) {
+				if !yieldBillsOf(n.Path, n.NodeID) {
 					return
 				}
 			}
@@ -133,8 +133,8 @@ func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64,
 		if !withRemoved {
 			return
 		}
-		for born, at := range bill.RemovedProjects(r, first) {
-			if belongsBelow(r, top, at, born) && !yieldBillsOf("", born) {
+		for nodeID, at := range bill.RemovedProjects(r, first) {
+			if belongsBelow(r, top, at, nodeID) && !yieldBillsOf("", nodeID) {
 				return
 			}
 		}

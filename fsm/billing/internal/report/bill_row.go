@@ -25,7 +25,7 @@ type billRow struct {
 
 // billRows returns the current rows of a bill. The project's name is never hidden, because the caller may Read the
 // project or provides the resource.
-func billRows(v *command.Reading, b *bill.Bill, names *acl.Names) []billRow {
+func billRows(v *command.ReadView, b *bill.Bill, names *acl.Names) []billRow {
 	if system.CurrentFormat(v) < 4 {
 		return []billRow{billRowFormat3(v, b, names)}
 	}
@@ -34,7 +34,7 @@ func billRows(v *command.Reading, b *bill.Bill, names *acl.Names) []billRow {
 
 // rowsOfSummary returns one row for each asset, with uncharged usage in separate rows. It leaves out blank rows, but
 // keeps the first if all are blank.
-func rowsOfSummary(v *command.Reading, b *bill.Bill, summary *bill.Summary, names *acl.Names) (rows []billRow) {
+func rowsOfSummary(v *command.ReadView, b *bill.Bill, summary *bill.Summary, names *acl.Names) (rows []billRow) {
 	charges := summary.AsBilled
 	var keys []bill.RowKey
 	add := func(key bill.RowKey) {

@@ -20,7 +20,7 @@ import (
 // listedRows returns the rows of a bill for a list of bills. In a month's list, the debt moves to the bill that
 // lists the correction. In a list of debts, the correction moves to the month of its usage, which the commands
 // that pay and write off require.
-func listedRows(v *command.Reading, b *bill.Bill, names *acl.Names, isDebtList bool) []billRow {
+func listedRows(v *command.ReadView, b *bill.Bill, names *acl.Names, isDebtList bool) []billRow {
 	corrected := raisedBills(v, b.Key)
 	if len(corrected) == 0 && len(raisesOf(v, b.Key)) == 0 {
 		return billRows(v, b, names)

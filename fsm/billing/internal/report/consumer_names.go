@@ -52,7 +52,7 @@ type rowOfBill struct {
 // nameOfException returns the consumer's name for a series that is subtracted from the daily sums and read separately.
 // If its person is unknown, the name must match that of the row which included the series.
 func (s *statement) nameOfException(series *bill.Series, key schema.BillKey, rows []rowOfBill) string {
-	if daily.WhoseSeries(s.v, series).Person.Born != 0 {
+	if daily.WhoseSeries(s.v, series).Person.NodeID != 0 {
 		return s.nameOfSeries(series)
 	}
 	label := daily.LabelOf(s.v, series)
@@ -67,7 +67,7 @@ func (s *statement) nameOfException(series *bill.Series, key schema.BillKey, row
 // nameOfBuyer returns the name of the person who incurred an expense. If that person was removed and somebody else has
 // the same path, the name is marked so that the two are not confused.
 func (s *statement) nameOfBuyer(person tree.Ref) string {
-	if person.Born == 0 || person.Find(s.v) != nil || !s.names.Known(person.Path) {
+	if person.NodeID == 0 || person.Find(s.v) != nil || !s.names.Known(person.Path) {
 		return s.names.Of(person.Current(s.v))
 	}
 	return s.consumers.show(s.v, s.names, past.Reported{Name: string(person.Path), Person: person})

@@ -15,7 +15,7 @@ import (
 
 // This file shows the bills of a cluster that has not been upgraded to format 4.
 
-func billRowFormat3(v *command.Reading, b *bill.Bill, told *acl.Names) billRow {
+func billRowFormat3(v *command.ReadView, b *bill.Bill, told *acl.Names) billRow {
 	versions, format := plan.VersionsOf(v, b.Key.Resource, b.Key.Plan), system.CurrentFormat(v)
 	shown := &pb.UsageBill{Project: string(b.ProjectPath), Resource: told.Of(b.ResourcePath), Plan: b.Key.Plan, Month: schema.MonthName(b.Key.Month)}
 	active := b.HasPayer()

@@ -12,16 +12,16 @@ import (
 )
 
 // This file scans stored lines. A line is a project's total usage of one metric in one month. Lines are sorted by
-// project, resource, plan and metric, and then newest month first. Keys name projects and resources by node id (Born).
+// project, resource, plan and metric, and then newest month first. Keys name projects and resources by node id (NodeID).
 // A gauge is a metric whose level, such as disk space, accrues usage over time.
 
 // lineScan returns lines in key order, starting from the given key. That must not be the key of an actual line.
 type lineScan func(bill.LineKey) iter.Seq[bill.Line]
 
-func linesOfProject(r kv.Reader, born uint64) lineScan {
+func linesOfProject(r kv.Reader, nodeID uint64) lineScan {
 	return func(first bill.LineKey) iter.Seq[bill.Line] {
 		end := bill.LineKey{Month: schema.MaxTime}
-		first.Project, end.Project = born, born+1
+		first.Project, end.Project = nodeID, nodeID+1
 		return bill.Lines.Between(r, first, end)
 	}
 }
@@ -32,13 +32,13 @@ func scansOf(r kv.Reader, scope meter.Scope) (scans []lineScan) {
 		return []lineScan{func(first bill.LineKey) iter.Seq[bill.Line] { return bill.Lines.From(r, first) }}
 	}
 	for n := range tree.Subtree(r, cmp.Or(scope.Project, scope.Resource), "") {
-		born := n.Born
+		nodeID := n.NodeID
 		if scope.Project != "" {
-			scans = append(scans, linesOfProject(r, born))
+			scans = append(scans, linesOfProject(r, nodeID))
 			continue
 		}
 		scans = append(scans, func(first bill.LineKey) iter.Seq[bill.Line] {
-			return bill.LinesByResource.Scan(r, schema.NodeID(born), first, false)
+			return bill.LinesByResource.Scan(r, schema.NodeID(nodeID), first, false)
 		})
 	}
 	return scans

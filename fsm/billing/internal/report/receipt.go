@@ -53,19 +53,19 @@ func issueReceipts(tx *command.Tx, req *pb.UsageReceiptRequest) (*pb.UsageReceip
 		return nil, err
 	}
 	// Only auditors and operators are told that a path does not exist. Other callers may not be allowed to see both
-	// paths, so they are told that nothing was paid. The node id (Born) of a missing path is 0.
-	projectBorn := tree.RefTo(tx, scope.Project).Born
-	resource := tree.RefTo(tx, scope.Resource).Born
+	// paths, so they are told that nothing was paid. The node id (NodeID) of a missing path is 0.
+	projectNodeID := tree.RefTo(tx, scope.Project).NodeID
+	resource := tree.RefTo(tx, scope.Resource).NodeID
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, tx.Time))
 	var summary ledger.Summary
-	if projectBorn != 0 && resource != 0 {
-		summarizeBills(tx, &summary, projectBorn, resource, month)
-		summarizeCaptures(tx, &summary, projectBorn, resource, month)
+	if projectNodeID != 0 && resource != 0 {
+		summarizeBills(tx, &summary, projectNodeID, resource, month)
+		summarizeCaptures(tx, &summary, projectNodeID, resource, month)
 	}
 	if err := mayLearnAccounts(tx, scope.Project, summary.Accounts(tx)); err != nil && !isAuditor {
 		return nil, err
 	}
-	prefix := fmt.Sprintf("usage#%d.%d/receipt/%s", projectBorn, resource, schema.MonthName(month))
+	prefix := fmt.Sprintf("usage#%d.%d/receipt/%s", projectNodeID, resource, schema.MonthName(month))
 	documents, err := summary.Issue(tx, prefix, fmt.Sprintf("Paid for the use of %s by %s in %s, less refunds",
 		scope.Resource, scope.Project, schema.MonthName(month)))
 	if err == nil && len(documents) == 0 {
@@ -85,8 +85,8 @@ func mayLearnAccounts(tx *command.Tx, project path.Path, accounts []path.Path) e
 		tx.Caller.Principal, project).With("path", string(project))
 }
 
-func summarizeBills(r kv.Reader, summary *ledger.Summary, projectBorn, resource uint64, month int64) {
-	for _, b := range bill.InMonth(r, projectBorn, resource, "", month) {
+func summarizeBills(r kv.Reader, summary *ledger.Summary, projectNodeID, resource uint64, month int64) {
+	for _, b := range bill.InMonth(r, projectNodeID, resource, "", month) {
 		for m := range b.Movements(r) {
 			if m.IsRefund {
 				summary.AddRefund(m.Payer.ID, m.Payee, m.Asset, m.Amount)
@@ -98,8 +98,8 @@ func summarizeBills(r kv.Reader, summary *ledger.Summary, projectBorn, resource 
 }
 
 // summarizeCaptures adds the payments that were taken from reservations, such as those for jobs, without a bill.
-func summarizeCaptures(r kv.Reader, summary *ledger.Summary, projectBorn, resource uint64, month int64) {
-	for c := range funds.CapturesIn(r, projectBorn, month) {
+func summarizeCaptures(r kv.Reader, summary *ledger.Summary, projectNodeID, resource uint64, month int64) {
+	for c := range funds.CapturesIn(r, projectNodeID, month) {
 		if c.Resource != resource {
 			continue
 		}

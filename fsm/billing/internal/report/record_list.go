@@ -41,7 +41,7 @@ func maySeeRecords(_ kv.Reader, req *pb.UsageRecordsRequest) ([]command.Need, er
 	return mayReadSome(req.Project, req.Resource)
 }
 
-func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageRecordsResponse, error) {
+func listRecords(v *command.ReadView, req *pb.UsageRecordsRequest) (*pb.UsageRecordsResponse, error) {
 	limit, _ := command.Lines(req.Limit)
 	scope, _ := meter.ParseScope(req.Project, req.Resource)
 	if err := scope.CheckExists(v); err != nil {
@@ -100,7 +100,7 @@ func maySeeFailed(_ kv.Reader, req *pb.FailedUsageRequest) ([]command.Need, erro
 	return command.Public(nil, req)
 }
 
-func listFailed(v *command.Reading, req *pb.FailedUsageRequest) (*pb.FailedUsageResponse, error) {
+func listFailed(v *command.ReadView, req *pb.FailedUsageRequest) (*pb.FailedUsageResponse, error) {
 	limit, _ := command.Lines(req.Limit)
 	resource, _ := schema.ParseResource(req.Resource)
 	err := acl.Any(v, &v.Caller, v.Time,
@@ -115,7 +115,7 @@ func listFailed(v *command.Reading, req *pb.FailedUsageRequest) (*pb.FailedUsage
 	after, _ := schema.DecodeCursor(req.Cursor, (*command.ID).Fields)
 	res := &pb.FailedUsageResponse{}
 	names := acl.NamesFor(v, &v.Caller, v.Time)
-	for f := range meter.FailuresByResource.Scan(v, schema.NodeID(n.Born), after, false) {
+	for f := range meter.FailuresByResource.Scan(v, schema.NodeID(n.NodeID), after, false) {
 		if len(res.Failed) == limit {
 			res.Cursor = schema.EncodeCursor(after.Fields)
 			break

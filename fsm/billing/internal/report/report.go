@@ -130,7 +130,7 @@ func mayReadSome(projectName, resource string) ([]command.Need, error) {
 	return command.Public(nil, &pb.UsageReportRequest{})
 }
 
-func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResponse, error) {
+func report(v *command.ReadView, req *pb.UsageReportRequest) (*pb.UsageReportResponse, error) {
 	size, _ := command.Lines(req.Limit)
 	rows, ok := takeRows(v, req, size)
 	if ok {
@@ -206,7 +206,7 @@ type builder struct {
 	departments map[uint64]string
 }
 
-func newBuilder(v *command.Reading, by []string) *builder {
+func newBuilder(v *command.ReadView, by []string) *builder {
 	b := &builder{
 		sumReader:    newSumReader(v),
 		window:       window{rows: make(map[row]*sums)},

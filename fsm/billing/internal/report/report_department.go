@@ -42,7 +42,7 @@ type departmentReport struct {
 	from, until int64
 }
 
-func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*pb.UsageReportResponse, error) {
+func reportDepartments(v *command.ReadView, req *pb.UsageByDepartmentRequest) (*pb.UsageReportResponse, error) {
 	from, until, err := departmentMonths(req, v.Time)
 	if err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 func (b *builder) departmentOf(s *bill.Series) string {
 	name, ok := b.departments[s.Project]
 	if !ok {
-		name = project.DepartmentOf(b.v, tree.Ref{Path: s.ProjectPath, Born: s.Project})
+		name = project.DepartmentOf(b.v, tree.Ref{Path: s.ProjectPath, NodeID: s.Project})
 		b.departments[s.Project] = name
 	}
 	return name

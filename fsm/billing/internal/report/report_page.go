@@ -24,13 +24,13 @@ type sortedRows struct {
 }
 
 // pageKey returns the cache key for the rows after a cursor. It covers all their inputs except the state.
-func pageKey(v *command.Reading, req *pb.UsageReportRequest, cursor string) string {
+func pageKey(v *command.ReadView, req *pb.UsageReportRequest, cursor string) string {
 	return fmt.Sprintf("report %#v %d %q %q %q %d %d %d %t %q", v.Caller, v.Time,
 		req.Project, req.Resource, req.By, req.FromUnixNanos, req.UntilUnixNanos, req.AtUnixNanos, req.Count, cursor)
 }
 
 // takeRows returns the rows that the previous page cached, and whether they suffice for a page of the given size.
-func takeRows(v *command.Reading, req *pb.UsageReportRequest, size int) (sortedRows, bool) {
+func takeRows(v *command.ReadView, req *pb.UsageReportRequest, size int) (sortedRows, bool) {
 	kept, ok := v.Take(pageKey(v, req, req.Cursor)).(sortedRows)
 	return kept, ok && kept.hasPage(size)
 }
@@ -38,7 +38,7 @@ func takeRows(v *command.Reading, req *pb.UsageReportRequest, size int) (sortedR
 func (s sortedRows) hasPage(size int) bool { return !s.isCut || len(s.rows) > size }
 
 // page returns the first size rows as a response, and caches the rest if they suffice for another page.
-func (s sortedRows) page(v *command.Reading, req *pb.UsageReportRequest, size int) *pb.UsageReportResponse {
+func (s sortedRows) page(v *command.ReadView, req *pb.UsageReportRequest, size int) *pb.UsageReportResponse {
 	res := describeRows(v, s.rows[:min(size, len(s.rows))])
 	if len(s.rows) <= size {
 		return res
@@ -51,7 +51,7 @@ func (s sortedRows) page(v *command.Reading, req *pb.UsageReportRequest, size in
 	return res
 }
 
-func describeRows(v *command.Reading, rows []*summedRow) *pb.UsageReportResponse {
+func describeRows(v *command.ReadView, rows []*summedRow) *pb.UsageReportResponse {
 	names := acl.NamesFor(v, &v.Caller, v.Time)
 	res := &pb.UsageReportResponse{}
 	var printer decimalPrinter

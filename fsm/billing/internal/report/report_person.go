@@ -32,7 +32,7 @@ func (b *builder) nameOf(c daily.Consumer) string {
 // personOf returns the principal's name if the caller may see it, and otherwise the name that the records reported.
 func (b *builder) personOf(c daily.Consumer) string {
 	person := b.names.PersonOfRow(c)
-	if person.Born != 0 && b.visibleNames.Known(person.Current(b.v)) {
+	if person.NodeID != 0 && b.visibleNames.Known(person.Current(b.v)) {
 		return past.Show(b.v, b.visibleNames, person)
 	}
 	return past.AsReported(b.names.Label(c))

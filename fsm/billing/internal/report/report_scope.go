@@ -12,7 +12,7 @@ import (
 	"acquired/fsm/tree"
 )
 
-// This file decides which stored usage a report must read. Projects and resources are identified by node id (Born). A
+// This file decides which stored usage a report must read. Projects and resources are identified by node id (NodeID). A
 // span is a range of project ids, which one scan of the precomputed daily sums covers. Usage that those sums lack is
 // read from lines, the monthly totals of each project and metric.
 
@@ -28,8 +28,8 @@ type sumScope struct {
 }
 
 func (r *monthsReport) findScope() {
-	r.projects = r.bornsBelow(r.scope.Project)
-	r.resources = r.bornsBelow(r.scope.Resource)
+	r.projects = r.nodeIDsBelow(r.scope.Project)
+	r.resources = r.nodeIDsBelow(r.scope.Resource)
 	r.spans = spansOver(r.projects)
 	r.readable = make(map[schema.ProjectPlanKey]*bill.Series)
 	for _, span := range r.spans {
@@ -41,15 +41,15 @@ func (r *monthsReport) findScope() {
 	}
 }
 
-func (r *monthsReport) bornsBelow(top path.Path) (borns []uint64) {
+func (r *monthsReport) nodeIDsBelow(top path.Path) (nodeIDs []uint64) {
 	if top == "" {
 		return nil
 	}
 	for n := range tree.Subtree(r.v, top, "") {
-		borns = append(borns, n.Born)
+		nodeIDs = append(nodeIDs, n.NodeID)
 	}
-	slices.Sort(borns)
-	return borns
+	slices.Sort(nodeIDs)
+	return nodeIDs
 }
 
 func spansOver(projects []uint64) (spans []schema.Span) {
@@ -59,8 +59,8 @@ func spansOver(projects []uint64) (spans []schema.Span) {
 	case len(projects) > maxSpans:
 		return []schema.Span{{First: projects[0], Last: projects[len(projects)-1]}}
 	}
-	for _, born := range projects {
-		spans = append(spans, schema.Span{First: born, Last: born})
+	for _, nodeID := range projects {
+		spans = append(spans, schema.Span{First: nodeID, Last: nodeID})
 	}
 	return spans
 }
@@ -75,8 +75,8 @@ func (r *monthsReport) isInScope(used *daily.UsedPlan) bool {
 	return hasProject && (r.scope.Resource == "" || r.scope.Resource.Covers(used.ResourcePath))
 }
 
-func (r *monthsReport) mayHaveResource(born uint64) bool {
-	_, isBelow := slices.BinarySearch(r.resources, born)
+func (r *monthsReport) mayHaveResource(nodeID uint64) bool {
+	_, isBelow := slices.BinarySearch(r.resources, nodeID)
 	return isBelow || r.scope.Resource == "" || r.scope.Project != ""
 }
 

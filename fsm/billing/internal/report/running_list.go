@@ -29,7 +29,7 @@ func maySeeRunning(_ kv.Reader, req *pb.RunningUsageRequest) ([]command.Need, er
 	return mayReadSome(req.Project, req.Resource)
 }
 
-func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUsageResponse, error) {
+func listRunning(v *command.ReadView, req *pb.RunningUsageRequest) (*pb.RunningUsageResponse, error) {
 	limit, _ := command.Lines(req.Limit)
 	scope, _ := meter.ParseScope(req.Project, req.Resource)
 	if err := scope.CheckExists(v); err != nil {

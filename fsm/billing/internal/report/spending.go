@@ -37,7 +37,7 @@ const (
 // spendingCursor says where a page begins.
 type spendingCursor struct {
 	// after is the last project that was listed in full. The other fields apply to the partly listed project, whose
-	// node id (Born) is in project.
+	// node id (NodeID) is in project.
 	after   projectCursor
 	project uint64
 	// read is the key up to which records were read. The days before its end are complete.
@@ -64,7 +64,7 @@ func checkSpending(req *pb.RechargesRequest) error {
 
 // spendingPage builds one page.
 type spendingPage struct {
-	v      *command.Reading
+	v      *command.ReadView
 	req    *pb.RechargesRequest
 	month  int64
 	names  *acl.Names
@@ -81,7 +81,7 @@ type spendingPage struct {
 	payers  map[rechargeKey]*payer
 }
 
-func listSpending(v *command.Reading, req *pb.RechargesRequest, top path.Path, month int64) (*pb.RechargesResponse, error) {
+func listSpending(v *command.ReadView, req *pb.RechargesRequest, top path.Path, month int64) (*pb.RechargesResponse, error) {
 	page := &spendingPage{v: v, req: req, month: month, names: acl.NamesFor(v, &v.Caller, v.Time), persons: make(map[uint64]string)}
 	page.cursor, _ = schema.DecodeCursor(req.Cursor, (*spendingCursor).fields)
 	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= schema.FirstOpenMonth(v, v.Time)}
@@ -90,7 +90,7 @@ func listSpending(v *command.Reading, req *pb.RechargesRequest, top path.Path, m
 		if !history.Reads(projectRef) {
 			continue
 		}
-		if page.cursor.project != 0 && page.cursor.project != projectRef.Born {
+		if page.cursor.project != 0 && page.cursor.project != projectRef.NodeID {
 			return nil, fault.Conflict.New("a project was created or removed since the previous page: start again")
 		}
 		if page.isFull() || !page.addProject(projectRef) {
@@ -117,7 +117,7 @@ func (page *spendingPage) addProject(projectRef tree.Ref) (complete bool) {
 	for len(left) > 0 {
 		day := left[0].lastDay
 		if page.isFull() || page.req.By == byJob && !page.addJobs(all, left, day+calendar.Day) {
-			page.cursor.project = projectRef.Born
+			page.cursor.project = projectRef.NodeID
 			page.cursor.open = progressOf(left)
 			return false
 		}

@@ -63,7 +63,7 @@ func (page *spendingPage) addJobs(all *portions, left []*portion, until int64) (
 		page.cursor.read = from
 	}
 	series := make(map[bill.SeriesID]*bill.Series)
-	for r := range bill.RecordsByProject.Scan(page.v, schema.NodeID(page.project.Born), page.cursor.read, false) {
+	for r := range bill.RecordsByProject.Scan(page.v, schema.NodeID(page.project.NodeID), page.cursor.read, false) {
 		if r.Key.End >= until {
 			break
 		}
@@ -149,7 +149,7 @@ func (page *spendingPage) personOf(s *bill.Series, r *bill.Record) string {
 	name, known := page.persons[r.Person]
 	if !known {
 		person := daily.Person(page.v, r.Person)
-		if person.Born != 0 && page.names.Known(person.Current(page.v)) {
+		if person.NodeID != 0 && page.names.Known(person.Current(page.v)) {
 			name = past.Show(page.v, page.names, person)
 		}
 		page.persons[r.Person] = name

@@ -82,7 +82,7 @@ func hashPortion(key []byte) portionID {
 
 // expenseID identifies the portion that an account paid for a person's jobs on the day that contains at.
 func expenseID(purpose *ledger.Purpose, account path.Path, asset string, at int64) portionID {
-	key := kv.AppendInt(kv.AppendUint(nil, purpose.Person.Born), at/calendar.Day)
+	key := kv.AppendInt(kv.AppendUint(nil, purpose.Person.NodeID), at/calendar.Day)
 	for _, name := range []string{string(purpose.Person.Path), string(purpose.Resource), purpose.Plan, string(account), asset} {
 		key = kv.AppendString(key, name)
 	}
@@ -137,8 +137,8 @@ func progressOf(left []*portion) (open []progress) {
 // readPortions returns the portions of the page's current project. Their total equals that of rechargesOf.
 func (page *spendingPage) readPortions() *portions {
 	all := &portions{divided: make(map[portionID]*portion), bills: make(map[schema.ProjectPlanKey]*item.Bill)}
-	born := page.project.Born
-	for row := range bill.Table.Between(page.v, schema.FirstBillKey(born, page.month), schema.FirstBillKey(born, page.month+1)) {
+	nodeID := page.project.NodeID
+	for row := range bill.Table.Between(page.v, schema.FirstBillKey(nodeID, page.month), schema.FirstBillKey(nodeID, page.month+1)) {
 		page.addBill(all, &row)
 	}
 	for e := range ledger.ExpensesOf(page.v, page.project, page.month) {
@@ -231,7 +231,7 @@ func (page *spendingPage) portionOfItem(b *item.Bill, it *item.Item) *portion {
 
 func (page *spendingPage) portionOfStorage() *portion {
 	p := &portion{whyNoJob: whyPrepaid}
-	for c := range funds.CapturesIn(page.v, page.project.Born, page.month) {
+	for c := range funds.CapturesIn(page.v, page.project.NodeID, page.month) {
 		if c.Purpose.Kind != kindStorage {
 			continue
 		}

@@ -44,7 +44,7 @@ func maySeeStatement(_ kv.Reader, req *pb.UsageStatementRequest) ([]command.Need
 // statement is a statement that is being added up.
 type statement struct {
 	consumers consumerNames
-	v         *command.Reading
+	v         *command.ReadView
 	names     *acl.Names
 	history   *acl.History
 	sums      *sumReader
@@ -63,7 +63,7 @@ type statement struct {
 	incomplete bool
 }
 
-func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageStatementResponse, error) {
+func statementOf(v *command.ReadView, req *pb.UsageStatementRequest) (*pb.UsageStatementResponse, error) {
 	scope, _ := meter.ParseScope(req.Project, "")
 	top := cmp.Or(scope.Project, tree.Projects)
 	s := &statement{
@@ -199,7 +199,7 @@ func (s *statement) addFigures(projectRef tree.Ref) {
 		return
 	}
 	charged := newChargedBills()
-	for b := range bill.Table.Between(s.v, schema.FirstBillKey(projectRef.Born, 0), schema.FirstBillKey(projectRef.Born, s.end)) {
+	for b := range bill.Table.Between(s.v, schema.FirstBillKey(projectRef.NodeID, 0), schema.FirstBillKey(projectRef.NodeID, s.end)) {
 		if b.Key.Month >= s.end {
 			continue
 		}
@@ -229,7 +229,7 @@ func (s *statement) addFigures(projectRef tree.Ref) {
 		}
 	}
 	if len(charged.keys) > 0 {
-		s.addConsumers(projectRef.Born, charged)
+		s.addConsumers(projectRef.NodeID, charged)
 	}
 	for month := s.month; month < s.end && month <= s.v.Time; _, month = calendar.Month(month) {
 		s.addExpenses(projectRef, month)

@@ -38,7 +38,7 @@ type billedCorrection struct {
 }
 
 func (p *postedProject) readNotes(month int64) {
-	for n := range posting.NotesOf(p.v, month, p.project.Born) {
+	for n := range posting.NotesOf(p.v, month, p.project.NodeID) {
 		kind := kindAdjustment
 		if billed, ok := billedAs(&n); ok {
 			kind = kindCorrection
@@ -155,7 +155,7 @@ func (p *postedProject) noteOf(entry *posting.Posting, kind posting.NoteKind) po
 
 // shownJobs returns a posting's job ids. It shortens Slurm's run ids from JOBID-SUBMITTIME to JOBID.
 func (p *postedProject) shownJobs(entry *posting.Posting) []string {
-	_, isSlurm := meter.SlurmResources.Get(p.v, schema.NodeID(tree.RefTo(p.v, entry.Resource).Born))
+	_, isSlurm := meter.SlurmResources.Get(p.v, schema.NodeID(tree.RefTo(p.v, entry.Resource).NodeID))
 	jobs := slices.Clone(entry.Jobs)
 	for i, id := range jobs {
 		job := meter.SlurmJobOf(id)

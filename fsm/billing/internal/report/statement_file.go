@@ -48,7 +48,7 @@ func AllocationOf(r kv.Reader, p *posting.Posting) string {
 }
 
 // describePosting returns a row of a file, for a caller who may Read its project.
-func describePosting(v *command.Reading, names *acl.Names, p posting.Posting) *pb.Recharge {
+func describePosting(v *command.ReadView, names *acl.Names, p posting.Posting) *pb.Recharge {
 	p.PreviewCostCode(v)
 	row := p.Describe(names)
 	row.Allocation = AllocationOf(v, &p)
@@ -58,7 +58,7 @@ func describePosting(v *command.Reading, names *acl.Names, p posting.Posting) *p
 }
 
 // listFile returns a page of a month's postings for a project and its subprojects, or for all if it is empty.
-func listFile(v *command.Reading, req *pb.RechargesRequest, project path.Path, month int64) (*pb.RechargesResponse, error) {
+func listFile(v *command.ReadView, req *pb.RechargesRequest, project path.Path, month int64) (*pb.RechargesResponse, error) {
 	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= FirstProvisionalFile(v)}
 	from, _ := schema.DecodeCursor(req.Cursor, (*posting.Key).Fields)
 	names := acl.NamesFor(v, &v.Caller, v.Time)
@@ -72,7 +72,7 @@ func listFile(v *command.Reading, req *pb.RechargesRequest, project path.Path, m
 			break
 		}
 		examined++
-		inScope := project == "" || p.Project == top || p.Project.Path != "" && belongsBelow(v, project, p.Project.Path, p.Project.Born)
+		inScope := project == "" || p.Project == top || p.Project.Path != "" && belongsBelow(v, project, p.Project.Path, p.Project.NodeID)
 		if !inScope || p.Project.Path != "" && !history.Reads(p.Project) {
 			continue
 		}

@@ -72,13 +72,13 @@ func (u *consumerUse) tallyOf(key schema.BillKey, metric string, revision uint32
 
 // addConsumers divides the lines of a project's bills among the consumers that its records name, in
 // proportion to their quantities.
-func (s *statement) addConsumers(born uint64, charged *chargedBills) {
+func (s *statement) addConsumers(nodeID uint64, charged *chargedBills) {
 	used := &consumerUse{byLine: make(map[lineOfBill]*schema.Tally[string])}
-	summed := s.summedBills(born, charged)
+	summed := s.summedBills(nodeID, charged)
 	for month := s.month; month < s.end && len(summed) > 0; _, month = calendar.Month(month) {
-		s.readSums(used, schema.Span{Month: month, First: born, Last: born}, charged, summed)
+		s.readSums(used, schema.Span{Month: month, First: nodeID, Last: nodeID}, charged, summed)
 	}
-	for series := range s.series.find(born, charged.unsummedResources(summed)) {
+	for series := range s.series.find(nodeID, charged.unsummedResources(summed)) {
 		for month := s.month; month < s.end; _, month = calendar.Month(month) {
 			key := schema.BillKey{Month: month, ProjectPlanKey: series.PlanKey()}
 			if !summed[key] && charged.rows[key] != nil {
@@ -94,11 +94,11 @@ func (s *statement) addConsumers(born uint64, charged *chargedBills) {
 }
 
 // summedBills returns the charged bills whose usage is exactly that of their daily sums.
-func (s *statement) summedBills(born uint64, charged *chargedBills) map[schema.BillKey]bool {
+func (s *statement) summedBills(nodeID uint64, charged *chargedBills) map[schema.BillKey]bool {
 	if !s.sums.hasSums {
 		return nil
 	}
-	lines := slices.Collect(linesOfProject(s.v, born).nearMonths(s.month, s.end))
+	lines := slices.Collect(linesOfProject(s.v, nodeID).nearMonths(s.month, s.end))
 	unusable := make(map[schema.BillKey]bool)
 	for _, l := range lines {
 		hasGauges := len(s.sums.versionsOf(l.Key.ProjectPlanKey).Gauges()) > 0

@@ -53,7 +53,7 @@ func (s *statement) coversMonth(month int64) bool { return s.month <= month && m
 
 func (p *postedProject) readBills() {
 	charged := newChargedBills()
-	for b := range bill.Table.Between(p.v, schema.FirstBillKey(p.project.Born, 0), schema.FirstBillKey(p.project.Born, p.end)) {
+	for b := range bill.Table.Between(p.v, schema.FirstBillKey(p.project.NodeID, 0), schema.FirstBillKey(p.project.NodeID, p.end)) {
 		if b.Key.Month >= p.end {
 			continue
 		}
@@ -75,7 +75,7 @@ func (p *postedProject) readBills() {
 		}
 	}
 	if len(charged.keys) > 0 {
-		p.addConsumers(p.project.Born, charged)
+		p.addConsumers(p.project.NodeID, charged)
 	}
 }
 
@@ -142,7 +142,7 @@ func (p *postedProject) readExpenses(month int64) {
 
 // readFile adds a month's payments and refunds.
 func (p *postedProject) readFile(month int64) {
-	for entry := range posting.OfProject(p.v, month, p.project.Born) {
+	for entry := range posting.OfProject(p.v, month, p.project.NodeID) {
 		if entry.Kind == posting.WriteOff {
 			continue
 		}

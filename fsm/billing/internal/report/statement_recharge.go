@@ -66,7 +66,7 @@ type rechargeKey struct {
 	asset    string
 }
 
-func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesResponse, error) {
+func listRecharges(v *command.ReadView, req *pb.RechargesRequest) (*pb.RechargesResponse, error) {
 	scope, _ := meter.ParseScope(req.Project, "")
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
 	err := cmp.Or(scope.CheckExists(v), scope.CheckReadable(v))
@@ -89,7 +89,7 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 }
 
 // readsWholeStatement reports whether the month has a statement, and the caller may read all its projects.
-func readsWholeStatement(v *command.Reading, top path.Path, month int64) bool {
+func readsWholeStatement(v *command.ReadView, top path.Path, month int64) bool {
 	history := acl.HistoryFor(v)
 	for _, projectRef := range statementProjects(v, top, month, month+1, projectCursor{}) {
 		if !history.Reads(projectRef) {
@@ -99,7 +99,7 @@ func readsWholeStatement(v *command.Reading, top path.Path, month int64) bool {
 	return month <= v.Time
 }
 
-func listPaidAndDue(v *command.Reading, req *pb.RechargesRequest, scope path.Path, month int64) (*pb.RechargesResponse, error) {
+func listPaidAndDue(v *command.ReadView, req *pb.RechargesRequest, scope path.Path, month int64) (*pb.RechargesResponse, error) {
 	after, _ := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= schema.FirstOpenMonth(v, v.Time)}
 	names := acl.NamesFor(v, &v.Caller, v.Time)
@@ -144,7 +144,7 @@ func listPaidAndDue(v *command.Reading, req *pb.RechargesRequest, scope path.Pat
 }
 
 // readsRemovedProject reports whether a project was removed, and has left figures that the caller may read.
-func readsRemovedProject(v *command.Reading, top path.Path, month int64) bool {
+func readsRemovedProject(v *command.ReadView, top path.Path, month int64) bool {
 	if tree.Find(v, top) != nil {
 		return false
 	}
@@ -154,8 +154,8 @@ func readsRemovedProject(v *command.Reading, top path.Path, month int64) bool {
 // rechargesOf adds up the amounts that were paid or are due for a project's usage in a month. They come from bills,
 // from captures (payments out of reservations), and from expenses (the ledger's daily totals of payments without a
 // bill).
-func rechargesOf(v *command.Reading, projectRef tree.Ref, month int64) (sums schema.Tally[rechargeKey]) {
-	for b := range bill.Table.Between(v, schema.FirstBillKey(projectRef.Born, month), schema.FirstBillKey(projectRef.Born, month+1)) {
+func rechargesOf(v *command.ReadView, projectRef tree.Ref, month int64) (sums schema.Tally[rechargeKey]) {
+	for b := range bill.Table.Between(v, schema.FirstBillKey(projectRef.NodeID, month), schema.FirstBillKey(projectRef.NodeID, month+1)) {
 		summary := settle.Summarize(v, &b)
 		for _, p := range summary.Payments {
 			sums.Add(rechargeKey{p.Account, b.ResourcePath, p.Asset}, p.Amount)
@@ -164,7 +164,7 @@ func rechargesOf(v *command.Reading, projectRef tree.Ref, month int64) (sums sch
 			sums.Add(rechargeKey{resource: b.ResourcePath, asset: balance.Asset}, balance.Due)
 		}
 	}
-	for c := range funds.CapturesIn(v, projectRef.Born, month) {
+	for c := range funds.CapturesIn(v, projectRef.NodeID, month) {
 		for _, p := range c.Payments {
 			// Prepaid storage is paid after its month, so its expense would be in the wrong month.
 			if c.Purpose.Kind == kindStorage {

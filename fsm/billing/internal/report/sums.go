@@ -13,7 +13,7 @@ import (
 
 // sumReader reads plans and daily sums (precomputed usage totals for each day) for one query.
 type sumReader struct {
-	v      *command.Reading
+	v      *command.ReadView
 	format uint32
 	// hasSums is false until the upgrade has added all records to the sums.
 	hasSums bool
@@ -21,7 +21,7 @@ type sumReader struct {
 	names   *daily.Names
 }
 
-func newSumReader(v *command.Reading) *sumReader {
+func newSumReader(v *command.ReadView) *sumReader {
 	format := system.CurrentFormat(v)
 	return &sumReader{
 		v: v, format: format, hasSums: format >= daily.Format && !daily.IsBackfilling(v),

@@ -21,8 +21,8 @@ import (
 func authorizeCustomer(tx *command.Tx, req *statev1.ReserveSale, resource *tree.Node) (*funds.Admission, error) {
 	user := command.LoggedCaller(req.User)
 	person := tree.Find(tx, user.Principal)
-	// StandingFor checks that the user's credential is still valid for this resource's service.
-	if !identity.IsPrincipal(person) || identity.StandingFor(tx, &user, resource, tx.Time) != nil {
+	// CheckCredentialFor checks that the user's credential is still valid for this resource's service.
+	if !identity.IsPrincipal(person) || identity.CheckCredentialFor(tx, &user, resource, tx.Time) != nil {
 		return nil, fault.Denied.New("the user's credential has expired or was revoked").With("reason", "credential")
 	}
 	projectPath, err := payingProject(tx, &user, req.Project)
@@ -37,7 +37,7 @@ func authorizeCustomer(tx *command.Tx, req *statev1.ReserveSale, resource *tree.
 	tx.Disclosed = []path.Path{user.Principal, projectPath}
 	customer := &funds.Admission{
 		Project:  tree.RefTo(tx, projectPath),
-		Person:   tree.Ref{Path: person.Path, Born: person.Born},
+		Person:   tree.Ref{Path: person.Path, NodeID: person.NodeID},
 		Resource: resource.Path,
 		Standing: project.CallerIn(tx, &user, projectPath, tx.Time),
 	}

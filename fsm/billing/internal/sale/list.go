@@ -37,7 +37,7 @@ func parseCursor(cursor string) (timeKey, error) {
 }
 
 // list needs no index, because open sales are in memory and limited to maxOpen.
-func list(v *command.Reading, req *pb.SalesRequest) (*pb.SalesResponse, error) {
+func list(v *command.ReadView, req *pb.SalesRequest) (*pb.SalesResponse, error) {
 	scope, _ := meter.ParseScope(req.Project, req.Resource)
 	if isHidden(v, scope.Resource) {
 		return nil, command.NotFound(scope.Resource)
@@ -59,7 +59,7 @@ func list(v *command.Reading, req *pb.SalesRequest) (*pb.SalesResponse, error) {
 		// The selling service sees all its sales. Other callers see their own purchases, the sales of projects that
 		// they may Read, and those of resources that they may Read or administer.
 		isSeller := maySell(s.resource.Path)
-		isListed := isSeller || !isProjectHidden && (s.user.Born == caller.Born || mayRead(s.project.Path) || mayOversee(s.resource.Path))
+		isListed := isSeller || !isProjectHidden && (s.user.NodeID == caller.NodeID || mayRead(s.project.Path) || mayOversee(s.resource.Path))
 		if !isListed {
 			continue
 		}
@@ -89,12 +89,12 @@ func list(v *command.Reading, req *pb.SalesRequest) (*pb.SalesResponse, error) {
 }
 
 // isHidden reports whether a filter names nothing that the caller may View.
-func isHidden(v *command.Reading, filter path.Path) bool {
+func isHidden(v *command.ReadView, filter path.Path) bool {
 	mayView := acl.MayOne(v, &v.Caller, v.Time, command.View)
 	return filter != "" && (tree.Find(v, filter) == nil || !mayView(filter))
 }
 
-func isServiceOf(v *command.Reading, resource path.Path) bool {
+func isServiceOf(v *command.ReadView, resource path.Path) bool {
 	maySell := acl.MayOne(v, &v.Caller, v.Time, command.Meter)
 	mayAdminister := acl.MayOne(v, &v.Caller, v.Time, command.Admin)
 	return resource != "" && maySell(resource) && !mayAdminister(resource)

@@ -5,11 +5,11 @@ import (
 	"acquired/fsm/core/path"
 )
 
-// PlanInUse reports whether an open sale uses a plan of the resource with the node id born. It implements the hook of
+// PlanInUse reports whether an open sale uses a plan of the resource with the node id nodeID. It implements the hook of
 // the same name.
-func PlanInUse(r kv.Reader, _ path.Path, born uint64, plan string) bool {
+func PlanInUse(r kv.Reader, _ path.Path, nodeID uint64, plan string) bool {
 	for s := range openSales.All(r) {
-		if s.resource.Born == born && s.plan == plan {
+		if s.resource.NodeID == nodeID && s.plan == plan {
 			return true
 		}
 	}

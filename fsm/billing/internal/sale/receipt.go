@@ -57,7 +57,7 @@ func IssueReceipt(tx *command.Tx, text string) (*pb.UsageReceiptResponse, error)
 }
 
 func (s *sale) concernsCaller(tx *command.Tx) bool {
-	isUser := tree.RefTo(tx, tx.Caller.Principal).Born == s.user.Born
+	isUser := tree.RefTo(tx, tx.Caller.Principal).NodeID == s.user.NodeID
 	return isUser || tx.Caller.Operator || hasPermission(tx, command.Meter, s.resource) || hasPermission(tx, command.Admin, s.project)
 }
 

@@ -37,7 +37,7 @@ func release(tx *command.Tx, req *pb.ReleaseSaleRequest) (*pb.ReleaseSaleRespons
 	}
 	id, _ := parseID(req.Id)
 	s, exists := find(tx, id)
-	if !exists || s.resource.Born != resource.Born {
+	if !exists || s.resource.NodeID != resource.NodeID {
 		return nil, fault.NotFound.New("%s has no sale %s", resource.Path, id).With("id", req.Id)
 	}
 	switch s.state {

@@ -66,7 +66,7 @@ func reserve(tx *command.Tx, req *statev1.ReserveSale) (*pb.ReserveResponse, err
 	}
 	s := sale{
 		user: customer.Person, project: customer.Project,
-		resource: tree.Ref{Path: resource.Path, Born: resource.Born},
+		resource: tree.Ref{Path: resource.Path, NodeID: resource.NodeID},
 		plan:     cmp.Or(req.Plan, defaultPlan), action: req.Action,
 		started: tx.Time - tx.Time%schema.Millisecond,
 		expires: tx.Time + cmp.Or(req.LifetimeSeconds, defaultLifetime)*calendar.Second,
@@ -115,13 +115,13 @@ func (s *sale) setID(tx *command.Tx, order string) {
 
 // idFor returns the id that a sale of this resource and user has for an order.
 func (s *sale) idFor(order string) saleID {
-	scope := kv.AppendUint64Key(kv.AppendUint64Key(nil, s.resource.Born), s.user.Born)
+	scope := kv.AppendUint64Key(kv.AppendUint64Key(nil, s.resource.NodeID), s.user.NodeID)
 	hash := sha256.Sum256(append(scope, order...))
 	return saleID(hash[:])
 }
 
 func (s *sale) setOrderHash(atMost []meter.SubmittedMeasure) {
-	order := kv.AppendUint64Key(nil, s.project.Born)
+	order := kv.AppendUint64Key(nil, s.project.NodeID)
 	order = kv.AppendString(kv.AppendString(order, s.plan), s.action)
 	for _, m := range atMost {
 		order = kv.AppendString(kv.AppendString(order, m.Name), m.Quantity)
@@ -131,7 +131,7 @@ func (s *sale) setOrderHash(atMost []meter.SubmittedMeasure) {
 }
 
 func (s *sale) checkLimits(r kv.Reader) error {
-	if countOpen(r, s.user.Born) >= maxOpenPerUser {
+	if countOpen(r, s.user.NodeID) >= maxOpenPerUser {
 		return fault.Exhausted.New("cannot start a sale: %s has reached the limit of %d open sales; wait for some to finish or expire", s.user.Path, maxOpenPerUser)
 	}
 	if countOpen(r, everyone) >= maxOpen {

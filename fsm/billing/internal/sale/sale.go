@@ -97,11 +97,11 @@ func parseID(text string) (saleID, error) {
 }
 
 func (s *sale) planKey() schema.ProjectPlanKey {
-	return schema.ProjectPlanKey{Project: s.project.Born, Resource: s.resource.Born, Plan: s.plan}
+	return schema.ProjectPlanKey{Project: s.project.NodeID, Resource: s.resource.NodeID, Plan: s.plan}
 }
 
 func (s *sale) recordKey() bill.SeenKey {
-	return meter.SeenKeyOf(s.resource.Born, meter.SaleSource, s.id.String())
+	return meter.SeenKeyOf(s.resource.NodeID, meter.SaleSource, s.id.String())
 }
 
 func (s *sale) hasRecord(r kv.Reader) bool {

@@ -59,7 +59,7 @@ type openCount struct {
 	sales int64
 }
 
-// everyone is the key of the count for the whole cluster. Other keys are the node ids (Born) of users.
+// everyone is the key of the count for the whole cluster. Other keys are the node ids (NodeID) of users.
 const everyone = 0
 
 func (c *openCount) fields(f kv.Fields) kv.Fields { return f.Uint(&c.node).Int(&c.sales) }
@@ -88,7 +88,7 @@ func (s *sale) close(tx *command.Tx) {
 func (s *sale) updateCounts(tx *command.Tx, change int64) {
 	purchase := funds.Purchase{Purpose: ledger.Purpose{Project: s.project, Person: s.user}}
 	purchase.AddUnfinished(tx.Tx, s.capAsset, new(big.Int).Mul(s.capCost.Big(), big.NewInt(change)))
-	for _, node := range [...]uint64{everyone, s.user.Born} {
+	for _, node := range [...]uint64{everyone, s.user.NodeID} {
 		count := openCount{node, countOpen(tx, node) + change}
 		if count.sales == 0 {
 			openCounts.Delete(tx.Tx, schema.NodeID(node))

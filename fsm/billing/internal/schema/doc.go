@@ -2,7 +2,7 @@
 // their tables and commands, the limits and keys that they share, arithmetic on amounts, and the
 // policy by which months close.
 //
-// Two conventions hold in all of billing. Records name a project or a resource by its Born (see
+// Two conventions hold in all of billing. Records name a project or a resource by its NodeID (see
 // tree.Node), so a new project inherits nothing from an earlier one with the same path. And a big.Int
 // in a stored record is never modified, only replaced, because readers share it.
 //

@@ -9,10 +9,10 @@ import (
 	"acquired/fsm/tree"
 )
 
-// This file defines the keys that billing's tables share. They identify a project or a resource by its Born. A Born is
+// This file defines the keys that billing's tables share. They identify a project or a resource by its NodeID. A NodeID is
 // the unique id of a node of the tree, which a later node with the same path does not share.
 
-// NodeID is the Born of a node of the tree, as a key.
+// NodeID is the NodeID of a node of the tree, as a key.
 type NodeID uint64
 
 // AppendKey implements kv.Key.
@@ -23,10 +23,10 @@ type Paths struct{ ProjectPath, ResourcePath path.Path }
 
 // IsReadable reports whether the caller may Read the project or the resource that usage belongs to.
 func (p Paths) IsReadable(history *acl.History, key ProjectPlanKey) bool {
-	return history.Reads(tree.Ref{Path: p.ProjectPath, Born: key.Project}) || history.Reads(tree.Ref{Path: p.ResourcePath, Born: key.Resource})
+	return history.Reads(tree.Ref{Path: p.ProjectPath, NodeID: key.Project}) || history.Reads(tree.Ref{Path: p.ResourcePath, NodeID: key.Resource})
 }
 
-// ProjectPlanKey names a plan as one project uses it. Project and Resource are the Born of their nodes.
+// ProjectPlanKey names a plan as one project uses it. Project and Resource are the NodeID of their nodes.
 type ProjectPlanKey struct {
 	Project, Resource uint64
 	Plan              string

@@ -9,7 +9,7 @@ import (
 )
 
 // Terms returns the closing policy of the current month.
-var Terms = command.DefineQuery(&Commands, "usage.terms", maySeeTerms, func(v *command.Reading, _ *pb.UsageTermsRequest) (*pb.UsageTermsResponse, error) {
+var Terms = command.DefineQuery(&Commands, "usage.terms", maySeeTerms, func(v *command.ReadView, _ *pb.UsageTermsRequest) (*pb.UsageTermsResponse, error) {
 	month, _ := calendar.Month(v.Time)
 	policy := ClosingPolicyOf(v, month)
 	open := FirstOpenMonth(v, v.Time)

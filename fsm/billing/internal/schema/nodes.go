@@ -28,11 +28,11 @@ func FindResource(r kv.Reader, resource string) (*tree.Node, error) {
 	return nil, command.NotFound(p)
 }
 
-// IsSameNode reports whether the node at p has the unique id born. It returns false if that node was removed, even if a
+// IsSameNode reports whether the node at p has the unique id nodeID. It returns false if that node was removed, even if a
 // new node has been created at the same path.
-func IsSameNode(r kv.Reader, p path.Path, born uint64) bool {
+func IsSameNode(r kv.Reader, p path.Path, nodeID uint64) bool {
 	n := tree.Find(r, p)
-	return n != nil && n.Born == born
+	return n != nil && n.NodeID == nodeID
 }
 
 // NeedAdmin requires Admin on a resource.

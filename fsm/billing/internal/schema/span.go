@@ -10,7 +10,7 @@ func (k MonthFirstKey) AppendKey(b []byte) []byte {
 	return k.ProjectPlanKey.AppendKey(kv.AppendUint64Key(b, uint64(k.Month)))
 }
 
-// Span selects one month of a range of projects: those whose unique id (Born) is from First through Last.
+// Span selects one month of a range of projects: those whose unique id (NodeID) is from First through Last.
 type Span struct {
 	Month       int64
 	First, Last uint64

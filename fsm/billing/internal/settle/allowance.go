@@ -18,18 +18,18 @@ import (
 // allowance need not exist yet. scheduled only saves time, and may be nil.
 func LoadAllowance(r kv.Reader, projectNode, resource *tree.Node, planName, measure string, now int64, scheduled bill.OldestScheduled) *funds.AllowanceState {
 	state := &funds.AllowanceState{Now: now}
-	key := funds.AllowanceKey{Project: projectNode.Born, Resource: resource.Born}
+	key := funds.AllowanceKey{Project: projectNode.NodeID, Resource: resource.NodeID}
 	state.Allowance, state.Stored = funds.Allowances.Get(r, key)
 	if !state.Stored {
 		state.Allowance = funds.Allowance{Key: key, Paths: schema.Paths{ProjectPath: projectNode.Path, ResourcePath: resource.Path}}
 	}
-	if validFunds, ok := funds.FundsOf(r, projectNode.Path, resource.Path, planName, now); ok && validFunds.Of == projectNode.Path {
+	if validFunds, ok := funds.FundsOf(r, projectNode.Path, resource.Path, planName, now); ok && validFunds.Project == projectNode.Path {
 		state.Funds, state.Pays = validFunds, true
 		if state.Reservation.Held().IsZero() {
 			state.Asset, state.Scale = validFunds.Asset, validFunds.Scale
 		}
 	}
-	versions := plan.VersionsOf(r, resource.Born, planName)
+	versions := plan.VersionsOf(r, resource.NodeID, planName)
 	state.Price = funds.HighestPrice(r, versions, measure, state.Asset, now, funds.ClassesBelow(r, projectNode.Path, now))
 	addUpBills(r, state, scheduled)
 	return state
@@ -44,8 +44,8 @@ func addUpBills(r kv.Reader, state *funds.AllowanceState, scheduled bill.OldestS
 	}
 	month, _ := calendar.Month(state.Now)
 	for n := range tree.Subtree(r, state.ProjectPath, "") {
-		first := schema.FirstBillKey(n.Born, scheduled.FirstToRead(n.Born, month))
-		for b := range bill.Table.Between(r, first, schema.FirstBillKey(n.Born+1, 0)) {
+		first := schema.FirstBillKey(n.NodeID, scheduled.FirstToRead(n.NodeID, month))
+		for b := range bill.Table.Between(r, first, schema.FirstBillKey(n.NodeID+1, 0)) {
 			ofResource := b.Key.Resource == state.Key.Resource
 			// A bill with no scheduled settlement has no debt. It matters only for this month's payments for the
 			// resource.

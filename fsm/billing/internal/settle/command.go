@@ -27,12 +27,12 @@ func settleNow(tx *command.Tx, req *pb.SettleUsageRequest) (*pb.SettleUsageRespo
 	p, _ := schema.ParseProject(req.Project)
 	var projects []tree.Ref
 	if req.RefundTo != "" {
-		for _, born := range bill.FormerProjectsAt(tx, p) {
-			projects = append(projects, tree.Ref{Path: p, Born: born})
+		for _, nodeID := range bill.FormerProjectsAt(tx, p) {
+			projects = append(projects, tree.Ref{Path: p, NodeID: nodeID})
 		}
 	}
 	if n := tree.Find(tx, p); n != nil {
-		projects = append(projects, tree.Ref{Path: p, Born: n.Born})
+		projects = append(projects, tree.Ref{Path: p, NodeID: n.NodeID})
 	}
 	if len(projects) == 0 {
 		return nil, command.NotFound(p)

@@ -13,8 +13,8 @@ import (
 
 func settleAllFormat2(tx *command.Tx, of tree.Ref) (settled, due uint64, err error) {
 	var keys []schema.BillKey
-	for b := range bill.Table.From(tx, schema.FirstBillKey(of.Born, 0)) {
-		if b.Key.Project != of.Born {
+	for b := range bill.Table.From(tx, schema.FirstBillKey(of.NodeID, 0)) {
+		if b.Key.Project != of.NodeID {
 			break
 		}
 		if b.Next != 0 {

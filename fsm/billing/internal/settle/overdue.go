@@ -24,11 +24,11 @@ func Overdue(r kv.Reader, projectPath, resource path.Path, endedBefore, now int6
 	}
 	projectRef, resourceRef := tree.RefTo(r, projectPath), tree.RefTo(r, resource)
 	last, _ := calendar.Month(endedBefore)
-	for b := range bill.Table.Between(r, schema.FirstBillKey(projectRef.Born, 0), schema.FirstBillKey(projectRef.Born, last)) {
-		if b.Key.Resource != resourceRef.Born {
+	for b := range bill.Table.Between(r, schema.FirstBillKey(projectRef.NodeID, 0), schema.FirstBillKey(projectRef.NodeID, last)) {
+		if b.Key.Resource != resourceRef.NodeID {
 			continue
 		}
-		versions := plan.VersionsOf(r, resourceRef.Born, b.Key.Plan)
+		versions := plan.VersionsOf(r, resourceRef.NodeID, b.Key.Plan)
 		// A bill with a debt always has its next settlement scheduled, so the others need not be read.
 		if b.Next != 0 && len(readBill(r, format, &b, versions, now).Debts()) > 0 {
 			return b.Key.Month, true
@@ -49,7 +49,7 @@ func wasCharged(r kv.Reader, format uint32, b *bill.Bill) bool {
 }
 
 // IsOverdue reports whether a bill has a debt that its next settlement is not expected to pay.
-func IsOverdue(v *command.Reading, b *bill.Bill) bool {
+func IsOverdue(v *command.ReadView, b *bill.Bill) bool {
 	reading := Read(v, b)
 	if len(reading.Debts()) == 0 {
 		return false

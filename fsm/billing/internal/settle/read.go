@@ -41,7 +41,7 @@ func readBill(r kv.Reader, format uint32, row *bill.Bill, versions plan.Versions
 }
 
 // Read returns a bill for a query.
-func Read(v *command.Reading, row *bill.Bill) Reading {
+func Read(v *command.ReadView, row *bill.Bill) Reading {
 	return readBill(v, system.CurrentFormat(v), row, plan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time)
 }
 
@@ -51,13 +51,13 @@ func Debts(tx *command.Tx, row *bill.Bill) []bill.Debt {
 }
 
 // Summarize returns the sums of a bill.
-func Summarize(v *command.Reading, row *bill.Bill) *bill.Summary { return Read(v, row).Summary() }
+func Summarize(v *command.ReadView, row *bill.Bill) *bill.Summary { return Read(v, row).Summary() }
 
 // IsConverting reports whether bills of earlier formats are still being converted to items.
 func IsConverting(r kv.Reader) bool { return convert.IsUnderWay(r) }
 
 // AllPayments returns the payments of all bills since format 4, as the budgets have counted them.
-func AllPayments(v *command.Reading) iter.Seq[bill.Payment] {
+func AllPayments(v *command.ReadView) iter.Seq[bill.Payment] {
 	return func(yield func(bill.Payment) bool) {
 		for row := range bill.Table.All(v) {
 			old, _ := format4.Breakdowns.Get(v, row.Key)

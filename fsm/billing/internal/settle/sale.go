@@ -40,7 +40,7 @@ type saleDebt struct {
 
 func (d *saleDebt) fields(f kv.Fields) kv.Fields {
 	f = f.With(d.bill.Fields)
-	f = kv.List(f, &d.projects, schema.MaxStored, func(born *uint64, f kv.Fields) kv.Fields { return f.Uint(born) })
+	f = kv.List(f, &d.projects, schema.MaxStored, func(nodeID *uint64, f kv.Fields) kv.Fields { return f.Uint(nodeID) })
 	return kv.List(f, &d.accounts, schema.MaxStored, (*command.ID).Fields)
 }
 
@@ -56,8 +56,8 @@ var (
 	saleDebts = kv.NewTable(&schema.Tables, "usage/sale_debt", (*saleDebt).fields, func(d saleDebt) monthKey { return monthKey(d.bill) }, kv.Resident)
 
 	saleDebtsByProject = kv.NewIndex(&schema.Tables, saleDebts, "usage/sale_debt_by_project", func(d saleDebt, add func(schema.NodeID)) {
-		for _, born := range d.projects {
-			add(schema.NodeID(born))
+		for _, nodeID := range d.projects {
+			add(schema.NodeID(nodeID))
 		}
 	})
 	saleDebtsByAccount = kv.NewIndex(&schema.Tables, saleDebts, "usage/sale_debt_by_account", func(d saleDebt, add func(command.ID)) {
@@ -81,7 +81,7 @@ func AfterSale(tx *command.Tx, b *bill.Bill, own *funds.Funds, due money.Amount)
 	earlier, _ := saleDebts.Get(tx, monthKey(b.Key))
 	debt := saleDebt{bill: b.Key, accounts: slices.Clone(earlier.accounts)}
 	for p := b.ProjectPath; tree.IsProject(p); p = p.Parent() {
-		debt.projects = append(debt.projects, tree.RefTo(tx, p).Born)
+		debt.projects = append(debt.projects, tree.RefTo(tx, p).NodeID)
 	}
 	for _, account := range own.PayerAccounts() {
 		if !slices.Contains(debt.accounts, account.ID) {
@@ -147,8 +147,8 @@ func debtsOf(r kv.Reader, f *funds.Funds) (keys []schema.BillKey) {
 			}
 		}
 	}
-	if f.Of != "" {
-		add(saleDebtsByProject.Scan(r, schema.NodeID(tree.RefTo(r, f.Of).Born), nil, true))
+	if f.Project != "" {
+		add(saleDebtsByProject.Scan(r, schema.NodeID(tree.RefTo(r, f.Project).NodeID), nil, true))
 	}
 	for _, account := range f.PayerAccounts() {
 		add(saleDebtsByAccount.Scan(r, account.ID, nil, true))
@@ -158,7 +158,7 @@ func debtsOf(r kv.Reader, f *funds.Funds) (keys []schema.BillKey) {
 
 // collectionKey is equal for funds that have the same debts.
 func collectionKey(f *funds.Funds) string {
-	key := kv.AppendString(nil, string(f.Of))
+	key := kv.AppendString(nil, string(f.Project))
 	for _, account := range f.PayerAccounts() {
 		key = account.ID.AppendKey(key)
 	}

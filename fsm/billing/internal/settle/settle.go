@@ -34,7 +34,7 @@ type Run struct {
 
 // All is [Run.All] for a command that is not a correction.
 func All(tx *command.Tx, projectNode *tree.Node) (settled, due uint64, err error) {
-	return new(Run).All(tx, tree.Ref{Path: projectNode.Path, Born: projectNode.Born})
+	return new(Run).All(tx, tree.Ref{Path: projectNode.Path, NodeID: projectNode.NodeID})
 }
 
 // Each is [Run.Each] for a command that is not a correction.
@@ -78,8 +78,8 @@ func (run *Run) All(tx *command.Tx, projectRef tree.Ref) (settled, due uint64, e
 // findUnsettled returns a project's bills that are scheduled, or for which wasOverlooked is true. If a gauge has kept
 // running into a later month, it also creates and returns the bill of that month.
 func findUnsettled(tx *command.Tx, projectRef tree.Ref, wasOverlooked func(*command.Tx, *bill.Bill) bool) (keys []schema.BillKey, err error) {
-	for b := range bill.Table.From(tx, schema.FirstBillKey(projectRef.Born, 0)) {
-		if b.Key.Project != projectRef.Born {
+	for b := range bill.Table.From(tx, schema.FirstBillKey(projectRef.NodeID, 0)) {
+		if b.Key.Project != projectRef.NodeID {
 			break
 		}
 		if b.Next != 0 || wasOverlooked(tx, &b) {

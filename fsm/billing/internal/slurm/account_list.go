@@ -39,7 +39,7 @@ type listedCluster struct {
 	connectorMode string
 }
 
-func readListedCluster(v *command.Reading, name string) listedCluster {
+func readListedCluster(v *command.ReadView, name string) listedCluster {
 	c := listedCluster{name: name, resources: resourcesOf(v, name), connectorMode: connectorMode(v, name)}
 	mayView := acl.MayOne(v, &v.Caller, v.Time, command.View)
 	for _, resource := range c.resources {
@@ -63,7 +63,7 @@ func clusterNames(r kv.Reader) (names []string) {
 	return slices.Compact(names)
 }
 
-func listSchedulerAccounts(v *command.Reading, req *pb.SchedulerAccountsRequest) (*pb.SchedulerAccountsResponse, error) {
+func listSchedulerAccounts(v *command.ReadView, req *pb.SchedulerAccountsRequest) (*pb.SchedulerAccountsResponse, error) {
 	var clusters []listedCluster
 	chosen := chooseCluster(v, req.Cluster)
 	if chosen == "" {
@@ -108,13 +108,13 @@ func listSchedulerAccounts(v *command.Reading, req *pb.SchedulerAccountsRequest)
 // describeAccount returns a project's Slurm account on the cluster. An account that an administrator has bound to the
 // project takes precedence over the name (alias) that the connector reported.
 func (c *listedCluster) describeAccount(r kv.Reader, project *tree.Node) *pb.SchedulerAccount {
-	b, _ := Bindings.Get(r, bindingKey{project.Born, c.name})
+	b, _ := Bindings.Get(r, bindingKey{project.NodeID, c.name})
 	shown := &pb.SchedulerAccount{Project: string(project.Path), Account: b.Account, Mode: b.Mode, ConnectorMode: c.connectorMode}
 	if b.Account != "" {
 		shown.BoundBy = "administrator"
 	}
 	for _, resource := range c.resources {
-		projectAliases, _ := allAliases.Get(r, funds.AllowanceKey{Project: project.Born, Resource: resource.Born})
+		projectAliases, _ := allAliases.Get(r, funds.AllowanceKey{Project: project.NodeID, Resource: resource.NodeID})
 		if shown.Account == "" && projectAliases.current() != "" {
 			shown.Account, shown.BoundBy = projectAliases.current(), "connector"
 		}
@@ -123,7 +123,7 @@ func (c *listedCluster) describeAccount(r kv.Reader, project *tree.Node) *pb.Sch
 				shown.FormerAccounts = append(shown.FormerAccounts, name)
 			}
 		}
-		saved, _ := savedAssociations.Get(r, associationKey{resource: resource.Born, account: shown.Account})
+		saved, _ := savedAssociations.Get(r, associationKey{resource: resource.NodeID, account: shown.Account})
 		shown.Managed = shown.Managed || saved.managed
 	}
 	return shown

@@ -114,7 +114,7 @@ func findConnected(r kv.Reader, resource, planName string) (*tree.Node, error) {
 	if n == nil {
 		return nil, command.NotFound(p)
 	}
-	if len(plan.VersionsOf(r, n.Born, planName)) == 0 {
+	if len(plan.VersionsOf(r, n.NodeID, planName)) == 0 {
 		return nil, fault.NotFound.New("%s has no plan %s", p, fault.Quote(planName)).With("plan", planName)
 	}
 	return n, nil
@@ -151,7 +151,7 @@ func allow(tx *command.Tx, req *pb.AllowRequest) (*pb.AllowResponse, error) {
 	}
 	for _, a := range req.Aliases {
 		if n := readable(a.Project); n != nil {
-			allAliases.Put(tx.Tx, aliases{funds.AllowanceKey{Project: n.Born, Resource: resource.Born}, slices.Clone(a.Names)})
+			allAliases.Put(tx.Tx, aliases{funds.AllowanceKey{Project: n.NodeID, Resource: resource.NodeID}, slices.Clone(a.Names)})
 		}
 	}
 	funds.SetMembersRunning(tx, resource, req, readable)
@@ -168,13 +168,13 @@ func allow(tx *command.Tx, req *pb.AllowRequest) (*pb.AllowResponse, error) {
 // takeLease takes or renews the lease on a resource, and stores the connector's settings and position. It fails while
 // another connector's lease is valid, unless the request names that connector in Replaces.
 func takeLease(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest) error {
-	c, ok := funds.Connectors.Get(tx, schema.NodeID(resource.Born))
+	c, ok := funds.Connectors.Get(tx, schema.NodeID(resource.NodeID))
 	if ok && c.Name != req.Connector && c.Name != req.Replaces && tx.Time < c.Seen+connectorLease {
 		return fault.Conflict.New("%s already has the connector %s: another connector can take over once that one has been silent for 2 minutes",
 			resource.Path, fault.Quote(c.Name)).
 			With("path", string(resource.Path)).With("connector", c.Name)
 	}
-	c.Resource, c.Name, c.Seen = resource.Born, req.Connector, tx.Time
+	c.Resource, c.Name, c.Seen = resource.NodeID, req.Connector, tx.Time
 	c.Plan, c.Measure = req.Plan, req.Measure
 	if tx.Format >= connectorModeFormat {
 		setConnectorMode(tx, &c, req)
@@ -267,7 +267,7 @@ func dropAllowances(tx *command.Tx, req *pb.DropAllowancesRequest) (*pb.DropAllo
 		}
 	}
 	top, _ := schema.ParseProject(req.Project) // empty for all projects
-	funds.ForgetRunning(tx, tree.RefTo(tx, resource).Born, top)
+	funds.ForgetRunning(tx, tree.RefTo(tx, resource).NodeID, top)
 	dropped := min(len(all), schema.MaxRecords)
 	for _, a := range all[:dropped] {
 		a.Drop(tx)

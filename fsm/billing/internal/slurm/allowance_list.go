@@ -46,7 +46,7 @@ const (
 
 // allowanceLoader loads the allowances of one page.
 type allowanceLoader struct {
-	v         *command.Reading
+	v         *command.ReadView
 	loaded    int
 	scheduled bill.OldestScheduled
 }
@@ -72,7 +72,7 @@ func maySeeRoster(_ kv.Reader, req *pb.RosterRequest) ([]command.Need, error) {
 	return mayConnect(req.Resource, req.Plan, req.Measure)
 }
 
-func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, error) {
+func listRoster(v *command.ReadView, req *pb.RosterRequest) (*pb.RosterResponse, error) {
 	resource, err := findConnected(v, req.Resource, req.Plan)
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 	if err := checkCluster(v, resource, req.Cluster); err != nil {
 		return nil, err
 	}
-	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.Born))
+	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.NodeID))
 	// The index of the last restore lets Allow detect a roster that was read before a restore.
 	last, _ := system.LastRestore(v)
 	res := &pb.RosterResponse{
@@ -104,9 +104,9 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 			res.Cursor = res.Projects[len(res.Projects)-1].Path
 			break
 		}
-		key := funds.AllowanceKey{Project: n.Born, Resource: resource.Born}
+		key := funds.AllowanceKey{Project: n.NodeID, Resource: resource.NodeID}
 		names, _ := allAliases.Get(v, key)
-		p := &pb.RosterProject{Path: string(n.Path), Serial: n.Born, Aliases: slices.Clone(names.names)}
+		p := &pb.RosterProject{Path: string(n.Path), Serial: n.NodeID, Aliases: slices.Clone(names.names)}
 		for member := range project.MembersOf(v, n.Path) {
 			members++
 			if !mayView(member) {
@@ -130,8 +130,8 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 		p.Details = funds.MemberDetails(v, n, resource, req, p.Members)
 		access.addDetails(p)
 		p.Managers = managersOf(v, n.Path, mayView)
-		if validFunds, ok := funds.FundsOf(v, n.Path, resource.Path, req.Plan, v.Time); ok && mayRead(validFunds.Of) {
-			p.Payer = string(validFunds.Of)
+		if validFunds, ok := funds.FundsOf(v, n.Path, resource.Path, req.Plan, v.Time); ok && mayRead(validFunds.Project) {
+			p.Payer = string(validFunds.Project)
 		}
 		if p.Payer == p.Path || funds.Allowances.Ref(v, key) != nil {
 			p.Allowance = loader.load(n, resource, req.Plan, req.Measure).Describe(v)
@@ -175,7 +175,7 @@ func maySeeAllowances(_ kv.Reader, req *pb.AllowancesRequest) ([]command.Need, e
 	return needs, cmp.Or(err, badCursor)
 }
 
-func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.AllowancesResponse, error) {
+func listAllowances(v *command.ReadView, req *pb.AllowancesRequest) (*pb.AllowancesResponse, error) {
 	scope, _ := meter.ParseScope(req.Project, req.Resource)
 	if err := scope.CheckExists(v); err != nil {
 		return nil, err
@@ -219,17 +219,17 @@ func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.Allowanc
 
 // subprojectsOf returns the Slurm accounts of the wanted subprojects that an allowance pays for. more reports that the
 // list was cut off at maxSubprojects.
-func subprojectsOf(v *command.Reading, a *funds.Allowance, wanted func(path.Path) bool) (found []*pb.SubprojectAccount, more bool) {
+func subprojectsOf(v *command.ReadView, a *funds.Allowance, wanted func(path.Path) bool) (found []*pb.SubprojectAccount, more bool) {
 	for n := range tree.Descendants(v, a.ProjectPath, "") {
 		if n.Kind != tree.Kept || !wanted(n.Path) {
 			continue
 		}
-		account := currentAlias(v, funds.AllowanceKey{Project: n.Born, Resource: a.Key.Resource})
+		account := currentAlias(v, funds.AllowanceKey{Project: n.NodeID, Resource: a.Key.Resource})
 		if account == "" {
 			continue
 		}
 		c, _ := funds.Connectors.Get(v, schema.NodeID(a.Key.Resource))
-		if validFunds, _ := funds.FundsOf(v, n.Path, a.ResourcePath, c.Plan, v.Time); validFunds.Of != a.ProjectPath {
+		if validFunds, _ := funds.FundsOf(v, n.Path, a.ResourcePath, c.Plan, v.Time); validFunds.Project != a.ProjectPath {
 			continue
 		}
 		if len(found) == maxSubprojects {
@@ -240,7 +240,7 @@ func subprojectsOf(v *command.Reading, a *funds.Allowance, wanted func(path.Path
 	return found, false
 }
 
-func describeAllowance(v *command.Reading, loader *allowanceLoader, a *funds.Allowance, names *acl.Names, withAmounts bool) *pb.Allowance {
+func describeAllowance(v *command.ReadView, loader *allowanceLoader, a *funds.Allowance, names *acl.Names, withAmounts bool) *pb.Allowance {
 	c, _ := funds.Connectors.Get(v, schema.NodeID(a.Key.Resource))
 	state := loader.load(tree.Find(v, a.ProjectPath), tree.Find(v, a.ResourcePath), c.Plan, c.Measure)
 	shown := &pb.Allowance{

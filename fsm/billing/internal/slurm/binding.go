@@ -64,7 +64,7 @@ func (b *Binding) fields(f kv.Fields) kv.Fields {
 	return f.With(b.Project.Fields).Text(&b.Cluster, &b.Account, &b.Mode)
 }
 
-func (b Binding) key() bindingKey { return bindingKey{b.Project.Born, b.Cluster} }
+func (b Binding) key() bindingKey { return bindingKey{b.Project.NodeID, b.Cluster} }
 
 func accountTerm(cluster, account string) kv.StringKey { return kv.StringKey(account + " " + cluster) }
 
@@ -97,10 +97,10 @@ func findBinding(tx *command.Tx, project, named string) (Binding, error) {
 	if cluster == "" {
 		return Binding{}, errNoCluster()
 	}
-	if b, ok := Bindings.Get(tx, bindingKey{n.Born, cluster}); ok {
+	if b, ok := Bindings.Get(tx, bindingKey{n.NodeID, cluster}); ok {
 		return b, nil
 	}
-	if len(bindingsOf(tx, n.Born)) == maxBindings {
+	if len(bindingsOf(tx, n.NodeID)) == maxBindings {
 		return Binding{}, fault.Exhausted.New("cannot add a Slurm account: %s has reached the limit of accounts on %d clusters", n.Path, maxBindings)
 	}
 	return Binding{Project: tree.RefTo(tx, n.Path), Cluster: cluster}, nil
@@ -146,7 +146,7 @@ func bindAccount(tx *command.Tx, req *pb.BindAccountRequest) (*pb.BindAccountRes
 		unbind(tx, b)
 		return &pb.BindAccountResponse{Index: tx.Index, Cluster: b.Cluster}, nil
 	}
-	if holder := holderOf(tx, b.Cluster, req.Account); holder != 0 && holder != b.Project.Born {
+	if holder := holderOf(tx, b.Cluster, req.Account); holder != 0 && holder != b.Project.NodeID {
 		return nil, fault.Conflict.New(`the account %s of the cluster %s belongs to another project: find it with "acquired slurm accounts", and unbind it first`,
 			req.Account, b.Cluster)
 	}
@@ -158,14 +158,14 @@ func bindAccount(tx *command.Tx, req *pb.BindAccountRequest) (*pb.BindAccountRes
 	return &pb.BindAccountResponse{Index: tx.Index, Cluster: b.Cluster}, nil
 }
 
-// holderOf returns the node id (Born) of the project that has an account, by binding or by current alias, or 0.
+// holderOf returns the node id (NodeID) of the project that has an account, by binding or by current alias, or 0.
 func holderOf(r kv.Reader, cluster, account string) uint64 {
 	for b := range bindingsByAccount.Scan(r, accountTerm(cluster, account), nil, false) {
-		return b.Project.Born
+		return b.Project.NodeID
 	}
 	for _, resource := range resourcesOf(r, cluster) {
 		for a := range allAliases.All(r) {
-			if a.key.Resource != resource.Born || a.current() != account {
+			if a.key.Resource != resource.NodeID || a.current() != account {
 				continue
 			}
 			// An alias does not count if its project has since been bound to another account.
@@ -195,7 +195,7 @@ func unbind(tx *command.Tx, b Binding) { releaseAccounts(tx, b, func(string) boo
 func releaseAccounts(tx *command.Tx, b Binding, chosen func(account string) bool) {
 	Bindings.Delete(tx.Tx, b.key())
 	for _, resource := range resourcesOf(tx, b.Cluster) {
-		key := funds.AllowanceKey{Project: b.Project.Born, Resource: resource.Born}
+		key := funds.AllowanceKey{Project: b.Project.NodeID, Resource: resource.NodeID}
 		projectAliases, _ := allAliases.Get(tx, key)
 		if left := slices.DeleteFunc(slices.Clone(projectAliases.names), chosen); len(left) > 0 {
 			allAliases.Put(tx.Tx, aliases{key, left})
@@ -203,7 +203,7 @@ func releaseAccounts(tx *command.Tx, b Binding, chosen func(account string) bool
 			allAliases.Delete(tx.Tx, key)
 		}
 		for _, account := range projectAliases.names {
-			saved, ok := savedAssociations.Get(tx, associationKey{resource: resource.Born, account: account})
+			saved, ok := savedAssociations.Get(tx, associationKey{resource: resource.NodeID, account: account})
 			if ok && chosen(account) && holderOf(tx, b.Cluster, account) == 0 {
 				saved.managed = false
 				saved.store(tx)
@@ -278,7 +278,7 @@ func connectorMode(r kv.Reader, cluster string) string {
 		if bound.resource.Find(r) == nil || bound.name != cluster || bound.released {
 			continue
 		}
-		c, ok := funds.Connectors.Get(r, schema.NodeID(bound.resource.Born))
+		c, ok := funds.Connectors.Get(r, schema.NodeID(bound.resource.NodeID))
 		if ok && c.Name != "" && c.Seen >= last.Seen {
 			last = c
 		}
@@ -287,8 +287,8 @@ func connectorMode(r kv.Reader, cluster string) string {
 }
 
 // describeAccess adds to a project of the roster whether, and under which account, it may use the resource.
-func describeAccess(v *command.Reading, p *pb.RosterProject, projectNode, resource *tree.Node, cluster string) {
-	if b, ok := Bindings.Get(v, bindingKey{projectNode.Born, strings.ToLower(cluster)}); ok {
+func describeAccess(v *command.ReadView, p *pb.RosterProject, projectNode, resource *tree.Node, cluster string) {
+	if b, ok := Bindings.Get(v, bindingKey{projectNode.NodeID, strings.ToLower(cluster)}); ok {
 		p.Binding = &pb.AccountBinding{Account: b.Account, Mode: b.Mode}
 	}
 	if reason := whyBarred(v, projectNode.Path, resource.Path, v.Time); reason != "" {

@@ -35,7 +35,7 @@ func (c *boundCluster) fields(f kv.Fields) kv.Fields {
 }
 
 var boundClusters = kv.NewTable(&schema.Tables, "usage/bound_cluster", (*boundCluster).fields,
-	func(c boundCluster) schema.NodeID { return schema.NodeID(c.resource.Born) }, 0)
+	func(c boundCluster) schema.NodeID { return schema.NodeID(c.resource.NodeID) }, 0)
 
 // bindCluster binds a resource to the first cluster that connects to it, and refuses any other.
 func bindCluster(tx *command.Tx, resource *tree.Node, cluster string) error {
@@ -45,7 +45,7 @@ func bindCluster(tx *command.Tx, resource *tree.Node, cluster string) error {
 	if err := schema.CheckLabel("cluster", cluster, 1); err != nil {
 		return err
 	}
-	bound := boundClusters.Ref(tx, schema.NodeID(resource.Born))
+	bound := boundClusters.Ref(tx, schema.NodeID(resource.NodeID))
 	if bound == nil || bound.released {
 		boundClusters.Put(tx.Tx, boundCluster{resource: tree.RefTo(tx, resource.Path), name: strings.ToLower(cluster)})
 	}
@@ -55,10 +55,10 @@ func bindCluster(tx *command.Tx, resource *tree.Node, cluster string) error {
 // releaseCluster frees a resource for another cluster.
 func releaseCluster(tx *command.Tx, resource *tree.Node) {
 	if tx.Format < knownClusterFormat {
-		boundClusters.Delete(tx.Tx, schema.NodeID(resource.Born))
+		boundClusters.Delete(tx.Tx, schema.NodeID(resource.NodeID))
 		return
 	}
-	bound, ok := boundClusters.Get(tx, schema.NodeID(resource.Born))
+	bound, ok := boundClusters.Get(tx, schema.NodeID(resource.NodeID))
 	if ok {
 		bound.released = true
 		boundClusters.Put(tx.Tx, bound)
@@ -66,7 +66,7 @@ func releaseCluster(tx *command.Tx, resource *tree.Node) {
 }
 
 func checkCluster(r kv.Reader, resource *tree.Node, cluster string) error {
-	bound, ok := boundClusters.Get(r, schema.NodeID(resource.Born))
+	bound, ok := boundClusters.Get(r, schema.NodeID(resource.NodeID))
 	if !ok || bound.released || cluster == "" || bound.name == strings.ToLower(cluster) {
 		return nil
 	}
@@ -163,7 +163,7 @@ func whyBarred(r kv.Reader, projectPath, resource path.Path, now int64) string {
 func isFundedElsewhere(r kv.Reader, projectPath, resource path.Path) bool {
 	funded := false
 	for ; tree.IsProject(projectPath); projectPath = projectPath.Parent() {
-		for a := range funds.AllocationsOfProject(r, tree.RefTo(r, projectPath).Born) {
+		for a := range funds.AllocationsOfProject(r, tree.RefTo(r, projectPath).NodeID) {
 			if a.Covers(r, resource) {
 				return false
 			}

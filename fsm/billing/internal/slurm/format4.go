@@ -55,10 +55,10 @@ type runSearchFormat4 struct {
 
 func (s *runSearchFormat4) readUnindexed() {
 	s.unindexed = make(map[string][]bill.Record)
-	border := bill.RecordKey{End: slurmIndexedFrom(s.tx, s.resource.Born)}
+	border := bill.RecordKey{End: slurmIndexedFrom(s.tx, s.resource.NodeID)}
 	for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
 		looked := 0
-		for r := range indexes.ByResource.Scan(s.tx, schema.NodeID(s.resource.Born), border, true) {
+		for r := range indexes.ByResource.Scan(s.tx, schema.NodeID(s.resource.NodeID), border, true) {
 			looked++
 			if looked > schema.MaxReadPerPage/2 {
 				s.truncated = true
@@ -76,9 +76,9 @@ func (s *runSearchFormat4) runsOf(name string) ([]bill.Record, error) {
 	job := meter.SlurmJobOf(name)
 	runs := slices.Clone(s.unindexed[job])
 	for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
-		runs = slices.AppendSeq(runs, indexes.BySlurmTerm.Scan(s.tx, meter.SlurmTerm{Resource: s.resource.Born, IsUser: false, Name: job}, nil, false))
+		runs = slices.AppendSeq(runs, indexes.BySlurmTerm.Scan(s.tx, meter.SlurmTerm{Resource: s.resource.NodeID, IsUser: false, Name: job}, nil, false))
 	}
-	if key := meter.SeenKeyOf(s.resource.Born, s.source, name); s.truncated && name != job {
+	if key := meter.SeenKeyOf(s.resource.NodeID, s.source, name); s.truncated && name != job {
 		if r, ok := bill.RecordsSeen.Find(s.tx, key); ok {
 			runs = append(runs, r)
 		}

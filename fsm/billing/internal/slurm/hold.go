@@ -98,7 +98,7 @@ func HoldNewBlocks(r kv.Reader, req *pb.SaveAssociationsRequest) *pb.SaveAssocia
 	}
 	safe := &pb.SaveAssociationsRequest{Resource: req.Resource, Connector: req.Connector, HoldsJobs: true}
 	for _, a := range req.Associations {
-		was, _ := savedAssociations.Get(r, associationKey{resource.Born, a.Account, a.User, a.Partition})
+		was, _ := savedAssociations.Get(r, associationKey{resource.NodeID, a.Account, a.User, a.Partition})
 		blocks := slices.ContainsFunc(a.Settings, func(s *pb.SavedSetting) bool { return s.Name == blockSetting })
 		if blocks && a.Held == "" && !was.hasBlock() {
 			safe.Associations = append(safe.Associations, &pb.SavedAssociation{
@@ -135,8 +135,8 @@ func describeCancellations(r kv.Reader) iter.Seq[string] {
 
 // connectedResource returns the path of the resource with a node id, or a placeholder if its connector has never named
 // its Slurm cluster.
-func connectedResource(r kv.Reader, born uint64) path.Path {
-	bound, ok := boundClusters.Get(r, schema.NodeID(born))
+func connectedResource(r kv.Reader, nodeID uint64) path.Path {
+	bound, ok := boundClusters.Get(r, schema.NodeID(nodeID))
 	if !ok {
 		return "RESOURCE"
 	}

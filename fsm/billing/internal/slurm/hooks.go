@@ -28,13 +28,13 @@ func RemoveAllowances(tx *command.Tx, p path.Path) {
 	for _, a := range funds.AllowancesAt(tx, p) {
 		a.Drop(tx)
 	}
-	born := tree.RefTo(tx, p).Born
+	nodeID := tree.RefTo(tx, p).NodeID
 	var names []aliases
 	if tree.IsProject(p) {
-		names = slices.Collect(allAliases.Between(tx, funds.AllowanceKey{Project: born}, funds.AllowanceKey{Project: born + 1}))
-	} else if funds.Connectors.Ref(tx, schema.NodeID(born)) != nil {
-		funds.Connectors.Delete(tx.Tx, schema.NodeID(born))
-		names = slices.DeleteFunc(slices.Collect(allAliases.All(tx)), func(a aliases) bool { return a.key.Resource != born })
+		names = slices.Collect(allAliases.Between(tx, funds.AllowanceKey{Project: nodeID}, funds.AllowanceKey{Project: nodeID + 1}))
+	} else if funds.Connectors.Ref(tx, schema.NodeID(nodeID)) != nil {
+		funds.Connectors.Delete(tx.Tx, schema.NodeID(nodeID))
+		names = slices.DeleteFunc(slices.Collect(allAliases.All(tx)), func(a aliases) bool { return a.key.Resource != nodeID })
 	}
 	for _, a := range names {
 		allAliases.Delete(tx.Tx, a.key)
@@ -43,7 +43,7 @@ func RemoveAllowances(tx *command.Tx, p path.Path) {
 
 // CheckNothingSaved refuses to remove a resource whose Slurm still has the connector's settings.
 func CheckNothingSaved(r kv.Reader, p path.Path) error {
-	if count := countSaved(r, tree.RefTo(r, p).Born); count > 0 {
+	if count := countSaved(r, tree.RefTo(r, p).NodeID); count > 0 {
 		return errSettingsLeft(p, count)
 	}
 	return nil
@@ -51,12 +51,12 @@ func CheckNothingSaved(r kv.Reader, p path.Path) error {
 
 // RemoveBindings forgets the Slurm accounts of a project, or the cluster of a resource.
 func RemoveBindings(tx *command.Tx, p path.Path) {
-	born := tree.RefTo(tx, p).Born
+	nodeID := tree.RefTo(tx, p).NodeID
 	if tree.IsResource(p) {
-		boundClusters.Delete(tx.Tx, schema.NodeID(born))
+		boundClusters.Delete(tx.Tx, schema.NodeID(nodeID))
 		return
 	}
-	for _, b := range bindingsOf(tx, born) {
+	for _, b := range bindingsOf(tx, nodeID) {
 		Bindings.Delete(tx.Tx, b.key())
 	}
 }
@@ -65,15 +65,15 @@ func RemoveBindings(tx *command.Tx, p path.Path) {
 // state that is being restored. These records describe Slurm, which a restore does not roll back.
 func KeepSchedulerState(tx *command.Tx, r *command.Restore) {
 	// Only nodes that were created in the history that the backup and the running cluster share are affected. A node id
-	// (Born) contains the log index of the node's creation.
-	backupKnew := func(born uint64) bool { return r.Knew(tree.IndexOfBirth(born)) }
+	// (NodeID) contains the log index of the node's creation.
+	backupKnew := func(nodeID uint64) bool { return r.Knew(tree.IndexOfBirth(nodeID)) }
 	for _, b := range slices.Collect(Bindings.All(tx)) {
-		if backupKnew(b.Project.Born) && b.Project.Find(r.Cluster) != nil {
+		if backupKnew(b.Project.NodeID) && b.Project.Find(r.Cluster) != nil {
 			unbind(tx, b)
 		}
 	}
 	for b := range Bindings.All(r.Cluster) {
-		if backupKnew(b.Project.Born) {
+		if backupKnew(b.Project.NodeID) {
 			Bindings.Put(tx.Tx, b)
 		}
 	}
@@ -93,12 +93,12 @@ func KeepSchedulerState(tx *command.Tx, r *command.Restore) {
 		}
 	}
 	for _, c := range slices.Collect(boundClusters.All(tx)) {
-		if backupKnew(c.resource.Born) {
-			boundClusters.Delete(tx.Tx, schema.NodeID(c.resource.Born))
+		if backupKnew(c.resource.NodeID) {
+			boundClusters.Delete(tx.Tx, schema.NodeID(c.resource.NodeID))
 		}
 	}
 	for c := range boundClusters.All(r.Cluster) {
-		if backupKnew(c.resource.Born) {
+		if backupKnew(c.resource.NodeID) {
 			boundClusters.Put(tx.Tx, c)
 		}
 	}

@@ -181,7 +181,7 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 	}
 	res := &pb.CorrectSlurmJobsResponse{Index: tx.Index, NextStep: next}
 	batch := meter.NewCorrection(tx, cause)
-	moving := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 && r.Project != to.Born })
+	moving := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 && r.Project != to.NodeID })
 	refunds := findPartialRefunds(tx, moving)
 	if err := moveRuns(tx, batch, moving, to); err != nil {
 		return nil, err

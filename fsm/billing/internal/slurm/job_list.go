@@ -33,9 +33,9 @@ const (
 )
 
 // SlurmJobs returns the query that lists Slurm jobs. queueOf returns the queue of the resource with the given node id
-// (Born), or nil.
+// (NodeID), or nil.
 func SlurmJobs(queueOf func(resource uint64) *Queue) command.Query[*pb.SlurmJobsRequest, *pb.SlurmJobsResponse] {
-	list := func(v *command.Reading, req *pb.SlurmJobsRequest) (*pb.SlurmJobsResponse, error) {
+	list := func(v *command.ReadView, req *pb.SlurmJobsRequest) (*pb.SlurmJobsResponse, error) {
 		l, err := newJobListing(v, req)
 		if err != nil {
 			return nil, err
@@ -80,7 +80,7 @@ func maySeeSlurmJobs(_ kv.Reader, req *pb.SlurmJobsRequest) ([]command.Need, err
 
 // jobListing is one call of SlurmJobs.
 type jobListing struct {
-	v        *command.Reading
+	v        *command.ReadView
 	req      *pb.SlurmJobsRequest
 	res      *pb.SlurmJobsResponse
 	limit    int
@@ -97,7 +97,7 @@ type jobListing struct {
 	bills    map[schema.BillKey]settle.Reading
 }
 
-func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing, err error) {
+func newJobListing(v *command.ReadView, req *pb.SlurmJobsRequest) (l *jobListing, err error) {
 	l = &jobListing{
 		v: v, req: req, res: &pb.SlurmJobsResponse{User: req.User},
 		names: acl.NamesFor(v, &v.Caller, v.Time), history: acl.HistoryFor(v),
@@ -132,7 +132,7 @@ func (l *jobListing) wantsState(state string) bool { return l.req.State == "" ||
 
 // maySeeJobsOf reports whether the caller may see the jobs of a project on a resource.
 func (l *jobListing) maySeeJobsOf(project tree.Ref, resource *tree.Node) bool {
-	return project.Born != 0 && l.mayRead(project) || l.mayRead(tree.Ref{Path: resource.Path, Born: resource.Born})
+	return project.NodeID != 0 && l.mayRead(project) || l.mayRead(tree.Ref{Path: resource.Path, NodeID: resource.NodeID})
 }
 
 func (l *jobListing) mayRead(ref tree.Ref) bool {
@@ -162,11 +162,11 @@ func (l *jobListing) page(queueOf func(resource uint64) *Queue) *pb.SlurmJobsRes
 func (l *jobListing) addQueued(queueOf func(resource uint64) *Queue, after queuePlace) {
 	var jobs []queuedJob
 	for _, resource := range l.selector.resources {
-		if funds.Connectors.Ref(l.v, schema.NodeID(resource.Born)) == nil {
+		if funds.Connectors.Ref(l.v, schema.NodeID(resource.NodeID)) == nil {
 			continue
 		}
 		status := &pb.SlurmQueue{Resource: l.names.Of(resource.Path), State: "unknown"}
-		if queue := queueOf(resource.Born); queue != nil {
+		if queue := queueOf(resource.NodeID); queue != nil {
 			status.State = "current"
 			status.ReadUnixNanos = queue.Read
 			status.Omitted = queue.Omitted

@@ -46,7 +46,7 @@ func findNamedJobs(s *selector) *namedJobs {
 	// A full run id can still be looked up directly.
 	if n.truncated {
 		for _, run := range s.jobs {
-			key := meter.SeenKeyOf(n.resource.Born, s.source, run)
+			key := meter.SeenKeyOf(n.resource.NodeID, s.source, run)
 			if r, ok := bill.RecordsSeen.Find(s.r, key); ok {
 				n.unindexed = append(n.unindexed, r)
 			}
@@ -60,7 +60,7 @@ func findNamedJobs(s *selector) *namedJobs {
 
 func (n *namedJobs) searchUnindexed(indexes meter.RecordIndexes) {
 	read := 0
-	for r := range unindexedStream(n.r, indexes, n.resource.Born)(bill.RecordKey{End: schema.MaxTime}) {
+	for r := range unindexedStream(n.r, indexes, n.resource.NodeID)(bill.RecordKey{End: schema.MaxTime}) {
 		read++
 		if read > schema.MaxReadPerPage/2 {
 			n.truncated = true
@@ -78,8 +78,8 @@ func (n *namedJobs) streams() []recordStream {
 		return slices.Values(slices.DeleteFunc(slices.Clone(n.unindexed), isNotBefore))
 	}}
 	for _, job := range n.jobs {
-		streams = append(streams, n.jobStreams(meter.CountedIndexes, n.resource.Born, job)...)
-		streams = append(streams, n.jobStreams(meter.VoidedIndexes, n.resource.Born, job)...)
+		streams = append(streams, n.jobStreams(meter.CountedIndexes, n.resource.NodeID, job)...)
+		streams = append(streams, n.jobStreams(meter.VoidedIndexes, n.resource.NodeID, job)...)
 	}
 	return streams
 }
@@ -131,7 +131,7 @@ func (n *namedJobs) appendSample(runs []bill.Record, id string) (_ []bill.Record
 		return true
 	}
 	complete = true
-	for _, term := range n.termsOf(n.resource.Born, id) {
+	for _, term := range n.termsOf(n.resource.NodeID, id) {
 		for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
 			if !readAll(indexes.BySlurmTerm.Scan(n.r, term, bill.RecordKey{End: n.from}, false)) {
 				readAll(indexes.BySlurmTerm.Scan(n.r, term, nil, true))

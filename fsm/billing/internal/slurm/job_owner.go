@@ -19,7 +19,7 @@ import (
 
 // This file decides which jobs belong to a person. Slurm reports only a login, and a login can pass from one person to
 // another. Package tenure records the periods in which each person, the holder, had a login. For example, if "kim"
-// passed from Ann to Bob in May, an April job of "kim" is Ann's. People are compared by node id (Born), which survives
+// passed from Ann to Bob in May, an April job of "kim" is Ann's. People are compared by node id (NodeID), which survives
 // a rename and is 0 for nobody.
 
 // owner is the person whose jobs are listed, under all logins that they have had. The zero value means everybody.
@@ -38,7 +38,7 @@ func (l *jobListing) selectOwner(p path.Path) {
 	}
 	// Search under the current login and all former ones. Tenures also record paths, which are not logins.
 	users := append(l.selector.users, l.owner.login)
-	for period := range tenure.OfHolder(l.v, l.owner.Born) {
+	for period := range tenure.OfHolder(l.v, l.owner.NodeID) {
 		if !tenure.IsPath(period.Name) {
 			users = append(users, period.Name)
 		}
@@ -65,11 +65,11 @@ func (l *jobListing) selectCaller() error {
 // ownsRecord reports whether a record with one of the owner's logins belongs to the owner.
 func (o owner) ownsRecord(r kv.Reader, s *bill.Series, record *bill.Record) bool {
 	// The zero owner stands for everybody, and so owns every record.
-	if o.Born == 0 || record.Person == o.Born {
+	if o.NodeID == 0 || record.Person == o.NodeID {
 		return true
 	}
-	if person := daily.WhoseRecord(r, s, record).Person; person.Born != 0 {
-		return person.Born == o.Born
+	if person := daily.WhoseRecord(r, s, record).Person; person.NodeID != 0 {
+		return person.NodeID == o.NodeID
 	}
 	// The record's person is unknown. It counts as the owner's if it has the owner's current login, unless it must
 	// belong to an earlier holder.
@@ -78,7 +78,7 @@ func (o owner) ownsRecord(r kv.Reader, s *bill.Series, record *bill.Record) bool
 
 // ownsQueued reports whether a job in Slurm's queue belongs to the owner.
 func (o owner) ownsQueued(r kv.Reader, j *pb.QueuedJob) bool {
-	if o.Born == 0 {
+	if o.NodeID == 0 {
 		return true
 	}
 	period := tenure.At(r, j.User, holderTimeOf(j))
@@ -86,7 +86,7 @@ func (o owner) ownsQueued(r kv.Reader, j *pb.QueuedJob) bool {
 	if period.IsPresent() {
 		return strings.EqualFold(j.User, o.login)
 	}
-	return period.Holder.Born == o.Born
+	return period.Holder.NodeID == o.NodeID
 }
 
 // holderTimeOf returns the time at which to look up who had a job's login: its start, or its submission if it waits.

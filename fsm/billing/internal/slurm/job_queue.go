@@ -55,19 +55,19 @@ func (p queuePlace) compare(other queuePlace) int {
 }
 
 // CheckQueueReport returns a query that checks one part of a queue report. The part must be valid, and come from the
-// connector that holds the resource's lease. If so, the query calls accepted with the resource's node id (Born) and the
+// connector that holds the resource's lease. If so, the query calls accepted with the resource's node id (NodeID) and the
 // current log index.
 func CheckQueueReport(accepted func(resource, index uint64)) command.Query[*pb.ReportQueueRequest, *pb.ReportQueueResponse] {
-	check := func(v *command.Reading, req *pb.ReportQueueRequest) (*pb.ReportQueueResponse, error) {
+	check := func(v *command.ReadView, req *pb.ReportQueueRequest) (*pb.ReportQueueResponse, error) {
 		resource, err := schema.FindResource(v, req.Resource)
 		if err != nil {
 			return nil, err
 		}
-		if c, ok := funds.Connectors.Get(v, schema.NodeID(resource.Born)); !ok || c.Name != req.Connector {
+		if c, ok := funds.Connectors.Get(v, schema.NodeID(resource.NodeID)); !ok || c.Name != req.Connector {
 			return nil, fault.Conflict.New("connector %s does not hold the lease on %s", fault.Quote(req.Connector), resource.Path).
 				With("path", string(resource.Path))
 		}
-		accepted(resource.Born, v.Index)
+		accepted(resource.NodeID, v.Index)
 		return &pb.ReportQueueResponse{}, nil
 	}
 	return command.DefineQuery(&command.Set{}, "usage.report_queue", mayReportQueue, check)
@@ -131,7 +131,7 @@ func (l *jobListing) matchQueuedJobs(resource *tree.Node, queue *Queue, after qu
 	first := 0
 	if after.id != "" {
 		var isThere bool
-		comparePlace := func(j *pb.QueuedJob, p queuePlace) int { return placeOf(resource.Born, j).compare(p) }
+		comparePlace := func(j *pb.QueuedJob, p queuePlace) int { return placeOf(resource.NodeID, j).compare(p) }
 		first, isThere = slices.BinarySearchFunc(queue.Jobs, after, comparePlace)
 		if isThere {
 			first++
@@ -151,7 +151,7 @@ func (l *jobListing) matchQueuedJobs(resource *tree.Node, queue *Queue, after qu
 		if !l.selector.matchesProject(project) || !l.maySeeJobsOf(project, resource) || l.hasEnded(resource, j) {
 			continue
 		}
-		found = append(found, queuedJob{j, placeOf(resource.Born, j), resource, project})
+		found = append(found, queuedJob{j, placeOf(resource.NodeID, j), resource, project})
 		if len(found) > l.limit {
 			break
 		}
@@ -172,7 +172,7 @@ func (l *jobListing) hasEnded(resource *tree.Node, j *pb.QueuedJob) bool {
 		return false
 	}
 	for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
-		term := meter.SlurmTerm{Resource: resource.Born, IsUser: false, Name: meter.SlurmJobOf(j.Record)}
+		term := meter.SlurmTerm{Resource: resource.NodeID, IsUser: false, Name: meter.SlurmJobOf(j.Record)}
 		for r := range indexes.BySlurmTerm.Scan(l.v, term, nil, true) {
 			if r.ID == j.Record {
 				return true
@@ -210,7 +210,7 @@ type queuePrice struct {
 }
 
 func (l *jobListing) priceNow(project tree.Ref, resource *tree.Node) queuePrice {
-	key := funds.AllowanceKey{Project: project.Born, Resource: resource.Born}
+	key := funds.AllowanceKey{Project: project.NodeID, Resource: resource.NodeID}
 	price, known := l.prices[key]
 	if !known {
 		price = currentQueuePrice(l.v, project.Path, resource)
@@ -219,12 +219,12 @@ func (l *jobListing) priceNow(project tree.Ref, resource *tree.Node) queuePrice 
 	return price
 }
 
-func currentQueuePrice(v *command.Reading, project path.Path, resource *tree.Node) queuePrice {
-	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.Born))
+func currentQueuePrice(v *command.ReadView, project path.Path, resource *tree.Node) queuePrice {
+	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.NodeID))
 	validFunds, ok := funds.FundsOf(v, project, resource.Path, c.Plan, v.Time)
 	if !ok {
 		return queuePrice{}
 	}
-	perUnit := funds.HighestPrice(v, plan.VersionsOf(v, resource.Born, c.Plan), c.Measure, validFunds.Asset, v.Time, []string{validFunds.Class})
+	perUnit := funds.HighestPrice(v, plan.VersionsOf(v, resource.NodeID, c.Plan), c.Measure, validFunds.Asset, v.Time, []string{validFunds.Class})
 	return queuePrice{perUnit, validFunds.Asset, validFunds.Scale}
 }

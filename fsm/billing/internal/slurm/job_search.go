@@ -53,9 +53,9 @@ func (s *selector) candidates(tables []meter.RecordIndexes, before bill.RecordKe
 func (s *selector) namedStreams(tables []meter.RecordIndexes) (streams []recordStream) {
 	for _, indexes := range tables {
 		for _, resource := range s.resources {
-			streams = append(streams, unindexedStream(s.r, indexes, resource.Born).endingBetween(s.from, schema.MaxTime))
+			streams = append(streams, unindexedStream(s.r, indexes, resource.NodeID).endingBetween(s.from, schema.MaxTime))
 			for _, job := range s.jobs {
-				streams = append(streams, s.jobStreams(indexes, resource.Born, job)...)
+				streams = append(streams, s.jobStreams(indexes, resource.NodeID, job)...)
 			}
 		}
 	}
@@ -81,7 +81,7 @@ func (s *selector) periodStreams(tables []meter.RecordIndexes, streamsOf func(me
 			continue
 		}
 		for _, resource := range s.resources {
-			for _, term := range meter.LongRunTerms(resource.Born, s.until) {
+			for _, term := range meter.LongRunTerms(resource.NodeID, s.until) {
 				streams = append(streams, termStream(s.r, indexes, term).endingBetween(border, schema.MaxTime))
 			}
 		}
@@ -97,7 +97,7 @@ func (s *selector) endOfShortRuns() int64 {
 // groupedFrom returns the time since which the runs of all selected resources are indexed by group.
 func (s *selector) groupedFrom(indexes meter.RecordIndexes) (from int64) {
 	for _, resource := range s.resources {
-		_, grouped := indexes.CompleteFrom(s.r, resource.Born)
+		_, grouped := indexes.CompleteFrom(s.r, resource.NodeID)
 		from = max(from, grouped)
 	}
 	return from
@@ -107,7 +107,7 @@ func (s *selector) groupedFrom(indexes meter.RecordIndexes) (from int64) {
 func (s *selector) groupStreams(indexes meter.RecordIndexes) (streams []recordStream) {
 	for _, resource := range s.resources {
 		read := 0
-		for group := range s.groupsOn(indexes, resource.Born) {
+		for group := range s.groupsOn(indexes, resource.NodeID) {
 			read++
 			if read > maxMergedGroups {
 				return s.ownerStreams(indexes)
@@ -140,9 +140,9 @@ func (s *selector) ungroupedStreams(indexes meter.RecordIndexes) (streams []reco
 	if len(s.users) > 0 {
 		for _, resource := range s.resources {
 			for _, user := range s.users {
-				streams = append(streams, termStream(s.r, indexes, meter.UserTerm(resource.Born, user)))
+				streams = append(streams, termStream(s.r, indexes, meter.UserTerm(resource.NodeID, user)))
 			}
-			streams = append(streams, unindexedStream(s.r, indexes, resource.Born))
+			streams = append(streams, unindexedStream(s.r, indexes, resource.NodeID))
 		}
 		return streams
 	}
@@ -162,7 +162,7 @@ func (s *selector) ownerStreams(indexes meter.RecordIndexes) (streams []recordSt
 		}
 	}
 	for _, resource := range s.resources {
-		streams = append(streams, streamOf(s.r, indexes.ByResource, resource.Born))
+		streams = append(streams, streamOf(s.r, indexes.ByResource, resource.NodeID))
 	}
 	return streams
 }
@@ -173,21 +173,21 @@ func (s *selector) projectStreams(indexes meter.RecordIndexes) (streams []record
 		if len(streams) == maxMergedProjects {
 			return nil
 		}
-		streams = append(streams, streamOf(s.r, indexes.ByProject, n.Born))
+		streams = append(streams, streamOf(s.r, indexes.ByProject, n.NodeID))
 	}
 	return streams
 }
 
 // projectOf finds the path of a project, which may have been removed, in one of its series.
-func (s *selector) projectOf(born uint64) tree.Ref {
-	project, known := s.projects[born]
+func (s *selector) projectOf(nodeID uint64) tree.Ref {
+	project, known := s.projects[nodeID]
 	if known {
 		return project
 	}
-	for series := range bill.SeriesByProject.Scan(s.r, schema.NodeID(born), nil, false) {
-		project = tree.Ref{Path: series.ProjectPath, Born: born}
+	for series := range bill.SeriesByProject.Scan(s.r, schema.NodeID(nodeID), nil, false) {
+		project = tree.Ref{Path: series.ProjectPath, NodeID: nodeID}
 		break
 	}
-	s.projects[born] = project
+	s.projects[nodeID] = project
 	return project
 }

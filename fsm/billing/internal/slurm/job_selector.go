@@ -19,7 +19,7 @@ import (
 
 // A selector matches ended jobs by their usage records, and waiting or running jobs by their entries in the queue. A
 // record describes one run (execution) of a job, and its series holds the labels, such as user and partition. Projects
-// and resources are compared by node id (Born), which is higher for newer nodes and is never reused.
+// and resources are compared by node id (NodeID), which is higher for newer nodes and is never reused.
 
 // filters are the fields by which requests to list, refund and move select jobs, besides their ids.
 type filters interface {
@@ -160,7 +160,7 @@ func (s *selector) matchesLabels(r *bill.Record) bool {
 		return s.matchesUser(r.Slurm.User) && s.matchesPartition(r.Slurm.Partition) && s.matchesOwner(s.projectOf(r.Project), resource)
 	}
 	series := s.seriesOf(r)
-	project := tree.Ref{Path: series.ProjectPath, Born: series.Project}
+	project := tree.Ref{Path: series.ProjectPath, NodeID: series.Project}
 	return s.matchesUser(series.Consumer) && s.matchesPartition(series.Instance) && s.matchesOwner(project, resource)
 }
 
@@ -203,19 +203,19 @@ func (s *selector) matchesProject(project tree.Ref) bool {
 	if project.Path == "" || !s.project.Covers(project.Path) {
 		return false
 	}
-	if schema.IsSameNode(s.r, project.Path, project.Born) {
+	if schema.IsSameNode(s.r, project.Path, project.NodeID) {
 		return true
 	}
 	// The job's project was removed. It matches only if it was created after the selected project, and so was its
 	// subproject, and only in a search by user or id, because no other index leads to its jobs.
 	isIndexed := len(s.users) > 0 || len(s.jobs) > 0
-	return isIndexed && project.Born > tree.Find(s.r, s.project).Born
+	return isIndexed && project.NodeID > tree.Find(s.r, s.project).NodeID
 }
 
 // resourceOf returns nil if the record's resource is not selected.
 func (s *selector) resourceOf(r *bill.Record) *tree.Node {
 	for _, resource := range s.resources {
-		if resource.Born == r.Seen.Resource {
+		if resource.NodeID == r.Seen.Resource {
 			return resource
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // resourcesWithSlurm returns the resources that have a connector or indexed records.
 func resourcesWithSlurm(r kv.Reader) (found []*tree.Node) {
 	for n := range tree.Descendants(r, tree.Resources, "") {
-		if funds.Connectors.Ref(r, schema.NodeID(n.Born)) != nil || meter.SlurmResources.Ref(r, schema.NodeID(n.Born)) != nil {
+		if funds.Connectors.Ref(r, schema.NodeID(n.NodeID)) != nil || meter.SlurmResources.Ref(r, schema.NodeID(n.NodeID)) != nil {
 			found = append(found, n)
 		}
 	}
@@ -25,9 +25,9 @@ func resourcesWithSlurm(r kv.Reader) (found []*tree.Node) {
 // A recordStream returns records before a key, the newest first.
 type recordStream func(before bill.RecordKey) iter.Seq[bill.Record]
 
-func streamOf(r kv.Reader, index *kv.Index[schema.NodeID, bill.Record], born uint64) recordStream {
+func streamOf(r kv.Reader, index *kv.Index[schema.NodeID, bill.Record], nodeID uint64) recordStream {
 	return func(before bill.RecordKey) iter.Seq[bill.Record] {
-		return index.Scan(r, schema.NodeID(born), before, true)
+		return index.Scan(r, schema.NodeID(nodeID), before, true)
 	}
 }
 

@@ -11,7 +11,7 @@ var PersonalRule = personal.For(savedAssociations, personal.Rule[savedAssociatio
 	Kind: "Slurm associations", Immutable: true,
 	// If several people have had the login, the association belongs to the one who has it today.
 	Owns: func(r kv.Reader, p *personal.Person, s *savedAssociation) bool {
-		return p.HasLogin(s.key.user) && (!p.Shares(s.key.user) || past.PresentHolder(r, s.key.user).Born == p.ID)
+		return p.HasLogin(s.key.user) && (!p.Shares(s.key.user) || past.PresentHolder(r, s.key.user).NodeID == p.ID)
 	},
 	Export: func(_ kv.Reader, _ *personal.Person, s *savedAssociation, out *personal.Record) {
 		out.Text("account", s.key.account).Text("user", s.key.user).Text("partition", s.key.partition)

@@ -25,7 +25,7 @@ const everybody = "*"
 
 // restrictions are what the annotations of package slurmtag mean for a project on one cluster.
 type restrictions struct {
-	v        *command.Reading
+	v        *command.ReadView
 	project  *tree.Node
 	cluster  string
 	resource path.Path
@@ -42,7 +42,7 @@ type restrictions struct {
 
 // readRestrictions reads the annotations of a project and its ancestors. It stops after the first project to which an
 // administrator has bound a Slurm account.
-func readRestrictions(v *command.Reading, projectNode *tree.Node, cluster string, resource path.Path) *restrictions {
+func readRestrictions(v *command.ReadView, projectNode *tree.Node, cluster string, resource path.Path) *restrictions {
 	rs := &restrictions{
 		v: v, project: projectNode, cluster: cluster, resource: resource,
 		keptOff: make(map[string]bool), notAdded: make(map[string]string),
@@ -85,7 +85,7 @@ func (rs *restrictions) blockPrincipals(principals []string) {
 	for _, principal := range principals {
 		rs.keptOff[principal] = true
 	}
-	if rs.keptOff[everybody] && !isGrantedHere(rs.v, rs.project.Born, rs.resource) {
+	if rs.keptOff[everybody] && !isGrantedHere(rs.v, rs.project.NodeID, rs.resource) {
 		rs.barred = "it has the annotation " + acl.SlurmNoJobs
 	}
 }
@@ -106,7 +106,7 @@ func (rs *restrictions) denyNewAccess(principals []string, text tree.Text, linea
 func (rs *restrictions) isOpened(tag string, lineage []*tree.Node) bool {
 	return slices.ContainsFunc(lineage, func(n *tree.Node) bool {
 		if tag == acl.SlurmNoJobs && n == lineage[len(lineage)-1] {
-			return isGrantedHere(rs.v, n.Born, rs.resource)
+			return isGrantedHere(rs.v, n.NodeID, rs.resource)
 		}
 		return rs.isBound(n) || rs.fundedUntil(n) != 0
 	})
@@ -133,13 +133,13 @@ func (rs *restrictions) endAfter(day string, lineage []*tree.Node) {
 func earlierEnd(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
 func (rs *restrictions) isBound(n *tree.Node) bool {
-	b, _ := Bindings.Get(rs.v, bindingKey{n.Born, strings.ToLower(rs.cluster)})
+	b, _ := Bindings.Get(rs.v, bindingKey{n.NodeID, strings.ToLower(rs.cluster)})
 	return b.Account != ""
 }
 
 // fundedUntil returns the last end of a project's allocations that have started and name the resource, or 0.
 func (rs *restrictions) fundedUntil(n *tree.Node) (end int64) {
-	for a := range funds.AllocationsOfProject(rs.v, n.Born) {
+	for a := range funds.AllocationsOfProject(rs.v, n.NodeID) {
 		if !a.Cancelled && a.Start <= rs.v.Time && len(a.Resources) > 0 && a.Covers(rs.v, rs.resource) {
 			end = max(end, a.End)
 		}
@@ -178,7 +178,7 @@ func (rs *restrictions) addDetails(p *pb.RosterProject) {
 
 // isGrantedHere reports whether a project has an active allocation that explicitly covers the resource. It returns
 // false if any uncancelled allocation that does so was imported.
-func isGrantedHere(v *command.Reading, project uint64, resource path.Path) (isGranted bool) {
+func isGrantedHere(v *command.ReadView, project uint64, resource path.Path) (isGranted bool) {
 	for a := range funds.AllocationsOfProject(v, project) {
 		if a.Cancelled || len(a.Resources) == 0 || !a.Covers(v, resource) {
 			continue

@@ -162,14 +162,14 @@ func saveAssociations(tx *command.Tx, req *pb.SaveAssociationsRequest) (*pb.Save
 	if err != nil {
 		return nil, err
 	}
-	c, _ := funds.Connectors.Get(tx, schema.NodeID(resource.Born))
+	c, _ := funds.Connectors.Get(tx, schema.NodeID(resource.NodeID))
 	if c.Name == "" || c.Name != req.Connector {
 		return nil, fault.Conflict.New("connector %s does not hold the lease on %s", fault.Quote(req.Connector), resource.Path)
 	}
 	var named map[string]bool
 	newlyHeld := 0
 	for _, a := range req.Associations {
-		s := savedAssociation{key: associationKey{resource.Born, a.Account, a.User, a.Partition}, managed: a.Managed, held: a.Held}
+		s := savedAssociation{key: associationKey{resource.NodeID, a.Account, a.User, a.Partition}, managed: a.Managed, held: a.Held}
 		for _, setting := range a.Settings {
 			s.settings = append(s.settings, savedSetting{setting.Name, setting.Value})
 		}
@@ -184,13 +184,13 @@ func saveAssociations(tx *command.Tx, req *pb.SaveAssociationsRequest) (*pb.Save
 		// while the connector was syncing.
 		if s.managed && !old.managed {
 			if named == nil {
-				named = accountNames(tx, resource.Born)
+				named = accountNames(tx, resource.NodeID)
 			}
 			s.managed = named[a.Account]
 		}
 		s.store(tx)
 	}
-	switch count := countSaved(tx, resource.Born); {
+	switch count := countSaved(tx, resource.NodeID); {
 	case count > maxSaved:
 		return nil, fault.Exhausted.New("%s has reached the limit of %d saved associations: in Slurm, delete old users that are blocked",
 			resource.Path, maxSaved)
@@ -236,7 +236,7 @@ func maySeeSaved(_ kv.Reader, req *pb.SavedAssociationsRequest) ([]command.Need,
 	return needs, cmp.Or(err, badLimit, badCursor)
 }
 
-func listSaved(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedAssociationsResponse, error) {
+func listSaved(v *command.ReadView, req *pb.SavedAssociationsRequest) (*pb.SavedAssociationsResponse, error) {
 	if req.Cluster != "" {
 		return listSavedOfCluster(v, req)
 	}
@@ -244,9 +244,9 @@ func listSaved(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedA
 	if err != nil {
 		return nil, err
 	}
-	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.Born))
+	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.NodeID))
 	res := &pb.SavedAssociationsResponse{Connector: c.Name, Plan: c.Plan}
-	bound, _ := boundClusters.Get(v, schema.NodeID(resource.Born))
+	bound, _ := boundClusters.Get(v, schema.NodeID(resource.NodeID))
 	if !bound.released {
 		res.Cluster = bound.name
 	}
@@ -254,7 +254,7 @@ func listSaved(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedA
 	return res, nil
 }
 
-func listSavedOfCluster(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedAssociationsResponse, error) {
+func listSavedOfCluster(v *command.ReadView, req *pb.SavedAssociationsRequest) (*pb.SavedAssociationsResponse, error) {
 	meters := acl.MayOne(v, &v.Caller, v.Time, command.Meter)
 	mayAdminister := acl.MayOne(v, &v.Caller, v.Time, command.Admin)
 	res := &pb.SavedAssociationsResponse{}
@@ -270,16 +270,16 @@ func listSavedOfCluster(v *command.Reading, req *pb.SavedAssociationsRequest) (*
 }
 
 // appendSaved adds the associations of a resource to a page, from the request's cursor on.
-func appendSaved(v *command.Reading, resource *tree.Node, req *pb.SavedAssociationsRequest, res *pb.SavedAssociationsResponse) {
+func appendSaved(v *command.ReadView, resource *tree.Node, req *pb.SavedAssociationsRequest, res *pb.SavedAssociationsResponse) {
 	limit, _ := command.Lines(req.Limit)
 	from, _ := schema.DecodeCursor(req.Cursor, (*associationKey).fields)
-	if from.resource > resource.Born {
+	if from.resource > resource.NodeID {
 		return
 	}
-	if from.resource < resource.Born {
-		from = associationKey{resource: resource.Born}
+	if from.resource < resource.NodeID {
+		from = associationKey{resource: resource.NodeID}
 	}
-	for s := range savedAssociations.Between(v, from, associationKey{resource: resource.Born + 1}) {
+	for s := range savedAssociations.Between(v, from, associationKey{resource: resource.NodeID + 1}) {
 		if len(res.Associations) == limit {
 			res.Cursor = schema.EncodeCursor(s.key.fields)
 			break
@@ -307,7 +307,7 @@ func confirmHeld(tx *command.Tx, req *pb.ConfirmHeldRequest) (*pb.ConfirmHeldRes
 	}
 	res := &pb.ConfirmHeldResponse{Index: tx.Index}
 	var held []savedAssociation
-	for s := range heldAssociations.Scan(tx, schema.NodeID(resource.Born), nil, false) {
+	for s := range heldAssociations.Scan(tx, schema.NodeID(resource.NodeID), nil, false) {
 		if len(held) == maxConfirmed {
 			res.More = true
 			break

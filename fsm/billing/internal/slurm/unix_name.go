@@ -41,7 +41,7 @@ func mayListUnixNames(_ kv.Reader, req *pb.UnixNamesRequest) ([]command.Need, er
 	return []command.Need{{Operation: command.Meter, Path: resource}}, nil
 }
 
-func listUnixNames(v *command.Reading, req *pb.UnixNamesRequest) (*pb.UnixNamesResponse, error) {
+func listUnixNames(v *command.ReadView, req *pb.UnixNamesRequest) (*pb.UnixNamesResponse, error) {
 	if _, err := schema.FindResource(v, req.Resource); err != nil {
 		return nil, err
 	}

@@ -69,14 +69,14 @@ func (c *centre) pay(by *fsmtest.Client, count int, description string) {
 
 func (c *centre) erase(user path.Path) {
 	req := &pb.ErasePersonRequest{}
-	c.View(func(v *command.Reading) { req.Id = tree.RefTo(v, user).Born })
+	c.View(func(v *command.ReadView) { req.Id = tree.RefTo(v, user).NodeID })
 	// The definition is internal to the state machine, so this borrows the caller of another command.
 	erase := fsmtest.Command(c.Operator, system.Tick, &statev1.TickRequest{})
 	erase.Name, erase.Body = "people.erase", must(proto.Marshal(req))
 	must(0, c.Apply(erase)[0].Err)
 	for isDue := true; isDue; {
 		c.Apply()
-		c.View(func(v *command.Reading) {
+		c.View(func(v *command.ReadView) {
 			due, ok := fsm.Due(v)
 			isDue = ok && due <= v.Time
 		})
