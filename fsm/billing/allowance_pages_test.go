@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/slurm"
 	"acquired/fsm/fsmtest"
 	pb "acquired/proto/acquired/v1"
 )
@@ -41,13 +42,13 @@ func TestAllowancesDoNotDependOnThePageSize(t *testing.T) {
 
 func (e *estate) wantSameAllowancesOneByOne(count int) {
 	e.t.Helper()
-	all, err := fsmtest.Ask(e.Operator, billing.Allowances, &pb.AllowancesRequest{Limit: 1000})
+	all, err := fsmtest.Ask(e.Operator, slurm.Allowances, &pb.AllowancesRequest{Limit: 1000})
 	if err != nil || len(all.Allowances) != count {
 		e.t.Fatalf("got %d allowances and %v, want %d", len(all.GetAllowances()), err, count)
 	}
 	req := &pb.AllowancesRequest{Limit: 1}
 	for _, got := range all.Allowances {
-		alone, err := fsmtest.Ask(e.Operator, billing.Allowances, req)
+		alone, err := fsmtest.Ask(e.Operator, slurm.Allowances, req)
 		if err != nil || !proto.Equal(got, alone.Allowances[0]) {
 			e.t.Fatalf("got %v, want %v (%v)", got, alone.GetAllowances(), err)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/slurm"
 	"acquired/fsm/claim"
 	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
@@ -215,7 +216,7 @@ func TestAllowancesRespectPermissions(t *testing.T) {
 		t.Errorf("dropping with Meter: got %v", err)
 	}
 	for who, want := range map[*fsmtest.Client]string{e.Operator: "held 10.00, 2 jobs", ben: "held , 1 jobs", eve: ""} {
-		res, _ := fsmtest.Ask(who, billing.Allowances, &pb.AllowancesRequest{})
+		res, _ := fsmtest.Ask(who, slurm.Allowances, &pb.AllowancesRequest{})
 		var got string
 		for _, a := range res.Allowances {
 			got += fmt.Sprintf("held %s, %d jobs", a.Held, len(a.Jobs))

@@ -24,16 +24,12 @@ var (
 	// applies from the current month on, and reopens nothing. A longer retention also applies to all records
 	// that are still kept.
 	SetTerms = admin.SetTerms
-	// Terms returns the closing policy of the current month.
-	Terms = schema.Terms
 )
 
 // Price classes.
 var (
 	// SetClass changes the class of a project.
 	SetClass = funds.SetClass
-	// Classes lists the classes that a project has had.
-	Classes = funds.Classes
 )
 
 // Settlement.
@@ -44,8 +40,6 @@ var (
 
 // Counting and correcting usage.
 var (
-	// Imports lists the imports of a resource.
-	Imports = meter.Imports
 	// UndoImport takes back some of the records of an import. It deletes them instead of voiding them,
 	// so that a corrected file can bring the same jobs again.
 	UndoImport = meter.UndoImport
@@ -83,8 +77,6 @@ var (
 	PayDebts = admin.PayDebts
 	// Reassign charges counted usage to the funds that are valid for it according to today's dates.
 	Reassign = admin.Reassign
-	// PreviewReassign returns what Reassign would change.
-	PreviewReassign = admin.PreviewReassign
 	// WriteOff cancels what is still due on bills, or makes it due again.
 	WriteOff = admin.WriteOff
 	// SetMemberCap sets the default cap of a project's members, or an exception for one.
@@ -109,18 +101,12 @@ var (
 	DropAllowances = slurm.DropAllowances
 	// Roster lists projects with their members and funds, for a connector.
 	Roster = slurm.Roster
-	// Allowances lists allowances in money, for people.
-	Allowances = slurm.Allowances
-	// UnixNames lists principals with their Unix names, for a connector.
-	UnixNames = slurm.UnixNames
 	// PinUnixNames makes the last part of each principal's path its Unix name, unless it has one.
 	PinUnixNames = slurm.PinUnixNames
 	// BindAccount gives a project an account of a Slurm cluster.
 	BindAccount = slurm.BindAccount
 	// EnforceProject says whether the connector changes Slurm for a project.
 	EnforceProject = slurm.EnforceProject
-	// SchedulerAccounts lists the accounts that projects have on a Slurm cluster.
-	SchedulerAccounts = slurm.SchedulerAccounts
 	// SaveAssociations stores and deletes saved settings.
 	SaveAssociations = slurm.SaveAssociations
 	// SavedAssociations lists the saved settings of a resource.
@@ -143,10 +129,6 @@ var (
 	Receipt = report.Receipt
 	// Records lists counted or voided records.
 	Records = report.Records
-	// Failed lists the records that could not be counted.
-	Failed = report.Failed
-	// Running lists the instances whose gauges are accruing usage.
-	Running = report.Running
 	// Report adds up what was used.
 	Report = report.Report
 	// ByDepartment is the report by month, department and resource.

@@ -9,6 +9,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/report"
 	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
@@ -60,7 +61,7 @@ func (e *estate) running() string {
 	e.t.Helper()
 	var got []string
 	for req := (&pb.RunningUsageRequest{Resource: vm, Limit: 1}); ; {
-		res, err := fsmtest.Ask(e.Operator, billing.Running, req)
+		res, err := fsmtest.Ask(e.Operator, report.Running, req)
 		if err != nil {
 			e.t.Fatalf("running: %v", err)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/slurm"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
@@ -198,7 +199,7 @@ func TestWhatIsReservedAheadIsLeft(t *testing.T) {
 	req := allowRequest()
 	req.Sizes = []*pb.AllowanceSize{{Project: physics, Want: 1 << 40, Running: 36}}
 	fsmtest.Must(e.Operator, billing.Allow, req)
-	res, err := fsmtest.Ask(e.Operator, billing.Allowances, &pb.AllowancesRequest{})
+	res, err := fsmtest.Ask(e.Operator, slurm.Allowances, &pb.AllowancesRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/slurm"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
@@ -45,7 +45,7 @@ func TestAnAllowanceIsReservedInShares(t *testing.T) {
 		Project: physics, Accounts: []string{pool, "/account/dean"}, Shares: []string{"56", "44"}, Resources: []string{hpc},
 	})
 	e.resize(&pb.AllowanceSize{Want: 500}, "100 100 100")
-	list, err := fsmtest.Ask(e.Operator, billing.Allowances, &pb.AllowancesRequest{Project: physics})
+	list, err := fsmtest.Ask(e.Operator, slurm.Allowances, &pb.AllowancesRequest{Project: physics})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/meter"
 	"acquired/fsm/fsmtest"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -33,7 +34,7 @@ func (e *estate) undo(name string, limit uint32) string {
 
 func (e *estate) imports() string {
 	e.t.Helper()
-	res, err := fsmtest.Ask(e.cloud, billing.Imports, &pb.UsageImportsRequest{Resource: hpc})
+	res, err := fsmtest.Ask(e.cloud, meter.Imports, &pb.UsageImportsRequest{Resource: hpc})
 	if err != nil {
 		e.t.Fatalf("%v", err)
 	}

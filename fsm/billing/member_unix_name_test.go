@@ -10,6 +10,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/slurm"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
@@ -42,7 +43,7 @@ func (e *estate) wantUnixNames(want string) {
 	e.t.Helper()
 	var got []string
 	for req := (&pb.UnixNamesRequest{Resource: hpc, Directory: "/user", Limit: 2}); ; {
-		res := ask(e, e.Operator, billing.UnixNames, req)
+		res := ask(e, e.Operator, slurm.UnixNames, req)
 		for _, p := range res.Principals {
 			got = append(got, strings.TrimPrefix(p.Principal, "/user/")+"="+p.UnixName)
 		}
@@ -121,7 +122,7 @@ func TestConnectorPinsFreeNamesOfMembers(t *testing.T) {
 	if details := roster.Projects[0].Details; len(details) != 1 || details[0].Principal != "/user/lp" || details[0].UnixName != "lp" {
 		t.Errorf("the roster has the details %v, want only those of /user/lp", details)
 	}
-	if _, err := fsmtest.Ask(e.cloud, billing.UnixNames, &pb.UnixNamesRequest{Resource: hpc, Directory: "/user/typo"}); !errors.Is(err, fault.NotFound) {
+	if _, err := fsmtest.Ask(e.cloud, slurm.UnixNames, &pb.UnixNamesRequest{Resource: hpc, Directory: "/user/typo"}); !errors.Is(err, fault.NotFound) {
 		t.Errorf("a directory that does not exist: got %v, want not found", err)
 	}
 }
@@ -138,7 +139,7 @@ func TestMemberOfASubprojectLearnsItsAccount(t *testing.T) {
 	}
 	fsmtest.Must(e.Operator, billing.Allow, req)
 	accounts := func(c *fsmtest.Client) (all string) {
-		for _, a := range ask(e, c, billing.Allowances, &pb.AllowancesRequest{}).Allowances {
+		for _, a := range ask(e, c, slurm.Allowances, &pb.AllowancesRequest{}).Allowances {
 			all += a.Account + "," + a.Left
 			for _, sub := range a.Subprojects {
 				all += " " + sub.Account

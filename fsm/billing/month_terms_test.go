@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/fsmtest"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -29,7 +30,7 @@ func TestTerms(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if res, err := fsmtest.Ask(e.Operator, billing.Terms, &pb.UsageTermsRequest{}); err != nil || res.SlackDays != 31 || res.KeepDays != 10 {
+	if res, err := fsmtest.Ask(e.Operator, schema.Terms, &pb.UsageTermsRequest{}); err != nil || res.SlackDays != 31 || res.KeepDays != 10 {
 		t.Errorf("the terms are %v, %v", res, err)
 	}
 	e.wantSubmit("failed late, counted", "store 2026-03-31T10:00:00Z calls=1000", "store 2026-04-01T10:00:00Z calls=1000 id=a")
@@ -60,7 +61,7 @@ func TestOnlyANewClusterKeepsRecordsForTwoYears(t *testing.T) {
 	for format, want := range map[uint32]uint32{4: 100, 5: 730} {
 		e := estateAt(t, format)
 		e.Upgrade()
-		if got := ask(e, e.Operator, billing.Terms, &pb.UsageTermsRequest{}).KeepDays; got != want {
+		if got := ask(e, e.Operator, schema.Terms, &pb.UsageTermsRequest{}).KeepDays; got != want {
 			t.Errorf("a cluster that began at format %d keeps records for %d days, want %d", format, got, want)
 		}
 	}

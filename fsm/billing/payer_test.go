@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/notify"
 	"acquired/fsm/notify/notifytest"
@@ -84,7 +85,7 @@ func TestABackdatedClassAppliesAfterReassigning(t *testing.T) {
 	for _, start := range []int64{0, midnight("03-10"), midnight("03-10")} {
 		fsmtest.Must(e.Operator, billing.SetClass, &pb.SetClassRequest{Project: physics, Class: "external", StartUnixNanos: start})
 	}
-	periods := ask(e, e.Operator, billing.Classes, &pb.ClassesRequest{Project: physics}).Periods
+	periods := ask(e, e.Operator, funds.Classes, &pb.ClassesRequest{Project: physics}).Periods
 	if len(periods) != 1 || periods[0].FromUnixNanos != midnight("03-10") {
 		t.Errorf("the periods are %v, want one from 10 March", periods)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/fsmtest"
 	pb "acquired/proto/acquired/v1"
 )
@@ -122,7 +123,7 @@ func runRandomBilling(t *testing.T, draw *rand.Rand) {
 	e.fund("/account/physics", "1000000000000")
 	e.account("/account/grant", "1000000000000")
 	e.pays(physics, "", "/account/physics")
-	fsmtest.Must(e.Operator, billing.SetTerms, &pb.SetUsageTermsRequest{SlackDays: 2, KeepDays: billing.MaxKeepDays})
+	fsmtest.Must(e.Operator, billing.SetTerms, &pb.SetUsageTermsRequest{SlackDays: 2, KeepDays: schema.MaxKeepDays})
 	metrics := []string{"disk gib", "disk bytes", "small gib", "large gib"}
 	n := &naiveBooks{prices: make(map[string][]naivePrice)}
 	for i, metric := range metrics {

@@ -9,6 +9,7 @@ import (
 
 	"acquired/fsm/audit"
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/slurm"
 	"acquired/fsm/claim"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
@@ -124,7 +125,7 @@ func (e *estate) auditLinesOf(command, about string) []*pb.AuditLine {
 func (e *estate) wantAccounts(want string) {
 	e.t.Helper()
 	var rows []string
-	for _, a := range ask(e, e.Operator, billing.SchedulerAccounts, &pb.SchedulerAccountsRequest{}).Accounts {
+	for _, a := range ask(e, e.Operator, slurm.SchedulerAccounts, &pb.SchedulerAccountsRequest{}).Accounts {
 		rows = append(rows, a.Account+":"+a.ConnectorMode)
 	}
 	wantText(e.t, "the accounts", strings.Join(rows, " "), want)
@@ -272,7 +273,7 @@ func TestTheAccountsOfAllClusters(t *testing.T) {
 	list := func(c *fsmtest.Client) string {
 		var rows []string
 		for req := (&pb.SchedulerAccountsRequest{Cluster: "*", Limit: 1}); ; {
-			res, err := fsmtest.Ask(c, billing.SchedulerAccounts, req)
+			res, err := fsmtest.Ask(c, slurm.SchedulerAccounts, req)
 			if err != nil {
 				t.Fatal(err)
 			}

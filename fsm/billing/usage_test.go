@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"acquired/fsm/billing"
+	"acquired/fsm/billing/internal/report"
 	"acquired/fsm/claim"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
@@ -368,7 +369,7 @@ func TestFailedRecordsAreTriedAgain(t *testing.T) {
 	e := funded(t)
 	lab := "store 2026-03-01T10:00:00Z calls=1000 project=/project/physics/lab id="
 	e.wantSubmit("failed no-project, failed no-project", lab+"a", lab+"b")
-	list, err := fsmtest.Ask(e.Operator, billing.Failed, &pb.FailedUsageRequest{Resource: store})
+	list, err := fsmtest.Ask(e.Operator, report.Failed, &pb.FailedUsageRequest{Resource: store})
 	if err != nil || len(list.Failed) != 2 || list.Failed[1].Record.Id != "b" || list.Failed[0].Reason != "no-project" {
 		t.Fatalf("failed are %v, %v", list, err)
 	}
