@@ -21,4 +21,5 @@
 //   - Cluster administration: cluster.go, doctor*.go.
 //   - Backup and recovery: cluster_snapshot.go, cluster_restore.go, last_backup.go, offline.go, drill.go, resume.go.
 //   - Observability: metrics.go, monitoring.go, tracing.go, debug*.go.
+//   - For the tests in clustertest: internals.go.
 package server
