@@ -148,6 +148,4 @@ var (
 	Finish = sale.Finish
 	// ReleaseSale lets an administrator free the money of an open sale.
 	ReleaseSale = sale.Release
-	// Sales lists open sales.
-	Sales = sale.List
 )

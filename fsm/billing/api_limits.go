@@ -4,10 +4,11 @@ import "acquired/fsm/billing/internal/schema"
 
 // Limits of billing.
 const (
+	// MaxTerms limits the terms of a metric.
 	MaxTerms = schema.MaxTerms
 	// MaxDigits is how many digits after the point a measure can have.
 	MaxDigits = schema.MaxDigits
-	// MaxRecords limits the records of one call, and MaxResources the resources that they belong to.
+	// MaxRecords limits the records of one call.
 	MaxRecords = schema.MaxRecords
 	// MaxMeasures limits the measures of a record.
 	MaxMeasures = schema.MaxMeasures

@@ -75,12 +75,7 @@ func RefundJob(tx *command.Tx, req *pb.RefundJobRequest, items []Item, amounts [
 		}
 		credits = append(credits, more...)
 	}
-	return &pb.CreditResponse{Index: tx.Index, Credits: ShowCredits(tx, credits), Postings: cause.Describe(tx)}, nil
-}
-
-// ShowCredits adds up the refunds of each account, and hides the accounts that the caller may not View.
-func ShowCredits(tx *command.Tx, credits []*pb.Credited) (shown []*pb.Credited) {
-	return meter.ShowCredits(tx, credits)
+	return &pb.CreditResponse{Index: tx.Index, Credits: meter.ShowCredits(tx, credits), Postings: cause.Describe(tx)}, nil
 }
 
 // Paid is usage for which another domain charges itself, such as the run of a job.

@@ -6,11 +6,10 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// A connector is the process that links a Slurm cluster to a resource, and reports Slurm's queue of jobs. A birth
-// number (NodeID) is the unique id of a node in the tree.
+// A connector is the process that links a Slurm cluster to a resource, and reports Slurm's queue of jobs.
 
 // SlurmJobs returns the query that lists Slurm jobs. queueOf returns the queue of the resource with a
-// birth number, or nil.
+// node id, or nil.
 func SlurmJobs(queueOf func(resource uint64) *Queue) command.Query[*pb.SlurmJobsRequest, *pb.SlurmJobsResponse] {
 	return slurm.SlurmJobs(func(resource uint64) *slurm.Queue { return (*slurm.Queue)(queueOf(resource)) })
 }
@@ -33,7 +32,7 @@ func CompareQueued(a, b *pb.QueuedJob) int {
 }
 
 // CheckQueueReport returns a query that checks one part of a connector's report. The part must be valid, and come from
-// the connector that holds the resource's lease. If so, the query calls accepted with the resource's birth number.
+// the connector that holds the resource's lease. If so, the query calls accepted with the resource's node id.
 func CheckQueueReport(accepted func(resource, index uint64)) command.Query[*pb.ReportQueueRequest, *pb.ReportQueueResponse] {
 	return slurm.CheckQueueReport(accepted)
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"acquired/fsm/billing"
+	sales "acquired/fsm/billing/internal/sale"
 	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	pb "acquired/proto/acquired/v1"
@@ -25,7 +26,7 @@ func (s *shop) openSales(by *fsmtest.Client, project, resource string) string {
 	var amounts []string
 	req := &pb.SalesRequest{Project: project, Resource: resource, Limit: 1}
 	for {
-		page := ask(s.estate, by, billing.Sales, req)
+		page := ask(s.estate, by, sales.List, req)
 		for _, sale := range page.Sales {
 			amounts = append(amounts, sale.Reserved)
 		}
@@ -52,9 +53,9 @@ func TestWhoSeesOpenSales(t *testing.T) {
 	wantText(t, "the service's", s.openSales(s.cloud, "", llm), "1.00 3.00")
 	wantText(t, "another resource's", s.openSales(s.Operator, physics, vm), "")
 	wantText(t, "a stranger's", s.openSales(stranger, "", ""), "")
-	_, err := fsmtest.Ask(stranger, billing.Sales, &pb.SalesRequest{Project: physics})
+	_, err := fsmtest.Ask(stranger, sales.List, &pb.SalesRequest{Project: physics})
 	wantRefusal(t, err, fault.NotFound, "nothing at")
-	_, err = fsmtest.Ask(manager, billing.Sales, &pb.SalesRequest{Cursor: "?"})
+	_, err = fsmtest.Ask(manager, sales.List, &pb.SalesRequest{Cursor: "?"})
 	wantRefusal(t, err, fault.Invalid, "cursor")
 	wantText(t, "an auditor's", s.openSales(s.auditor(), "", ""), "1.00 3.00")
 }
@@ -65,13 +66,13 @@ func TestAServiceSeesWhomItSellsTo(t *testing.T) {
 	service, reader := s.Principal("/workload/llm", "/role/provider"), s.Principal("/user/reader", "/role/reader")
 	s.Clause(llm, command.Read, "/role/reader")
 
-	sale := ask(s.estate, service, billing.Sales, &pb.SalesRequest{}).Sales[0]
+	sale := ask(s.estate, service, sales.List, &pb.SalesRequest{}).Sales[0]
 	wantText(t, "the customer", sale.User+" "+sale.Project, bo+" "+physics)
 	wantText(t, "the project's", s.openSales(service, physics, ""), "1.00")
-	wantText(t, "a reader's", ask(s.estate, reader, billing.Sales, &pb.SalesRequest{}).Sales[0].Project, "/project/~hidden")
-	_, err := fsmtest.Ask(reader, billing.Sales, &pb.SalesRequest{Project: physics})
+	wantText(t, "a reader's", ask(s.estate, reader, sales.List, &pb.SalesRequest{}).Sales[0].Project, "/project/~hidden")
+	_, err := fsmtest.Ask(reader, sales.List, &pb.SalesRequest{Project: physics})
 	wantRefusal(t, err, fault.NotFound, "nothing at")
-	_, err = fsmtest.Ask(s.Operator, billing.Sales, &pb.SalesRequest{Project: "/project/none", Resource: llm})
+	_, err = fsmtest.Ask(s.Operator, sales.List, &pb.SalesRequest{Project: "/project/none", Resource: llm})
 	wantRefusal(t, err, fault.NotFound, "nothing at")
 
 	fsmtest.Must(service, billing.Finish, &pb.FinishRequest{Id: sale.Id})

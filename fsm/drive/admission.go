@@ -4,7 +4,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/acl"
-	usage "acquired/fsm/billing"
+	"acquired/fsm/billing"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/money"
@@ -28,7 +28,7 @@ func (d *drive) checkBuyer(tx *command.Tx) error {
 
 // admitTerm checks the price of a new term against the funds and the caller's spending cap, and counts it towards
 // that cap.
-func (d *drive) admitTerm(tx *command.Tx, funds *usage.Funds) error {
+func (d *drive) admitTerm(tx *command.Tx, funds *billing.Funds) error {
 	t := &d.billing.term
 	purchase := d.termPurchase(tx, t.until)
 	purchase.Purpose.Person = tree.RefTo(tx, tx.Caller.Principal)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	usage "acquired/fsm/billing"
+	"acquired/fsm/billing"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -29,8 +29,8 @@ const (
 	maxTerm = 3650 * calendar.Day
 )
 
-// billing accumulates a drive's claimed space over time, and reports it as one usage record per tier and day.
-type billing struct {
+// billingState accumulates a drive's claimed space over time, and reports it as one usage record per tier and day.
+type billingState struct {
 	// start and end delimit the period that accrued covers. They are log times, rounded to whole milliseconds.
 	start, end int64
 	accrued    []accrual
@@ -47,19 +47,19 @@ type accrual struct {
 // paid a part of it after each month. The zero value means that the drive is not prepaid.
 type term struct {
 	from, until int64
-	plan        usage.PlanID
+	plan        billing.PlanID
 	// payer is the paying account. If it is empty, the project's funds pay, and reserved tracks the money.
 	payer      path.Path
 	asset      string
 	held, paid money.Amount
 	// class is the project's class at the start of the term.
 	class    string
-	reserved usage.Reservation
+	reserved billing.Reservation
 	// corrections are the price corrections that were listed at the start of the term.
-	corrections usage.Corrections
+	corrections billing.Corrections
 }
 
-func (b *billing) fields(f kv.Fields) kv.Fields {
+func (b *billingState) fields(f kv.Fields) kv.Fields {
 	f = kv.List(f.Int(&b.start, &b.end, &b.due), &b.accrued, maxTiers, func(a *accrual, f kv.Fields) kv.Fields {
 		return f.Text(&a.tier).Amount(&a.byteMilliseconds)
 	})
@@ -84,7 +84,7 @@ func byteMilliseconds(bytes uint64, nanos int64) *big.Int {
 func (d *drive) startBilling(tx *command.Tx) {
 	now := wholeMilliseconds(tx.Time)
 	due := reschedule(tx, billingTimer, d.root, 0, calendar.NextDay(now))
-	d.billing = billing{start: now, end: now, due: due}
+	d.billing = billingState{start: now, end: now, due: due}
 }
 
 // accrue adds the usage up to now, and reports it at each midnight and at the end of a term. It must be called
@@ -118,15 +118,15 @@ func (d *drive) accrue(tx *command.Tx) {
 func (d *drive) reportUsage(tx *command.Tx) {
 	b := &d.billing
 	for _, a := range b.accrued {
-		record := usage.Paid{
+		record := billing.Paid{
 			Project: d.project, Resource: tierResource(a.tier), Source: "acquired/drive", ID: d.root.String() + "/" + strconv.FormatInt(b.end, 10),
 			Instance: string(d.path), Start: b.start, End: b.end - millisecond,
-			Measures: []usage.Measure{{Name: planName, Quantity: a.byteMilliseconds.Big()}},
+			Measures: []billing.Measure{{Name: planName, Quantity: a.byteMilliseconds.Big()}},
 		}
 		if a.tier == d.tier && b.end <= b.term.until {
 			record.Plan, record.Corrections = b.term.plan, b.term.corrections
 			record.Record(tx)
-		} else if plan, err := usage.FindPlan(tx, record.Resource, planName, record.End); err == nil {
+		} else if plan, err := billing.FindPlan(tx, record.Resource, planName, record.End); err == nil {
 			if b.end <= b.term.until && plan.ID.Resource == b.term.plan.Resource && isRetired(tx, a.tier) {
 				continue // the term was bought for this tier
 			}
@@ -190,7 +190,7 @@ func (d *drive) holdName() string {
 func (d *drive) termCost(r kv.Reader, until int64) (money.Amount, error) {
 	t := &d.billing.term
 	plan := t.plan.Find(r).ForClass(t.class).Corrected(t.corrections)
-	parts, err := plan.Cost(t.asset, []usage.Measure{{Name: planName, Quantity: byteMilliseconds(d.size, until-t.from)}}, usage.Down)
+	parts, err := plan.Cost(t.asset, []billing.Measure{{Name: planName, Quantity: byteMilliseconds(d.size, until-t.from)}}, billing.Down)
 	return money.FromBig(new(big.Int).Div(parts.Big(), big.NewInt(1e9))), err
 }
 
@@ -206,7 +206,7 @@ func (d *drive) prepay(tx *command.Tx, payer path.Path, until int64) error {
 	case until <= tx.Time || until > now+maxTerm:
 		return fault.Invalid.New("a prepaid term must end in the future, and within 3650 days")
 	}
-	plan, err := usage.FindPlan(tx, tierResource(d.tier), planName, now)
+	plan, err := billing.FindPlan(tx, tierResource(d.tier), planName, now)
 	if err != nil {
 		return err
 	}
@@ -217,12 +217,12 @@ func (d *drive) prepay(tx *command.Tx, payer path.Path, until int64) error {
 	}
 
 	// Find the asset to pay in, and the provider's account for it.
-	var funds usage.Funds
+	var funds billing.Funds
 	if payer != "" {
 		if _, funds.Asset, _, err = ledger.AccountAt(tx, payer); err != nil {
 			return err
 		}
-	} else if funds, _ = usage.FundsOf(tx, d.project, tierResource(d.tier), planName, tx.Time); funds.Asset == "" {
+	} else if funds, _ = billing.FundsOf(tx, d.project, tierResource(d.tier), planName, tx.Time); funds.Asset == "" {
 		return funds.Refusal(tx, d.project, tierResource(d.tier), money.Amount{}, tx.Time)
 	}
 	payee, ok := plan.PaidTo(funds.Asset)
@@ -233,7 +233,7 @@ func (d *drive) prepay(tx *command.Tx, payer path.Path, until int64) error {
 	}
 	d.reportUsage(tx)
 	t := &d.billing.term
-	*t = term{from: now, until: until, plan: plan.ID, payer: payer, asset: funds.Asset, class: usage.ClassOf(tx, d.project, tx.Time)}
+	*t = term{from: now, until: until, plan: plan.ID, payer: payer, asset: funds.Asset, class: billing.ClassOf(tx, d.project, tx.Time)}
 	t.corrections = plan.CorrectionsAt(tx, t.asset, t.class, now)
 	if t.held, err = d.termCost(tx, until); err != nil {
 		return err
@@ -248,7 +248,7 @@ func (d *drive) prepay(tx *command.Tx, payer path.Path, until int64) error {
 }
 
 // reserveTermFromFunds reserves a new term's price in the project's funds. Only funds that outlast the term count.
-func (d *drive) reserveTermFromFunds(tx *command.Tx, funds usage.Funds, payee path.Path) error {
+func (d *drive) reserveTermFromFunds(tx *command.Tx, funds billing.Funds, payee path.Path) error {
 	t := &d.billing.term
 	funds, someEndEarlier := funds.ValidUntil(t.until)
 	if someEndEarlier && funds.Available(tx, tx.Time).Cmp(t.held) < 0 {
@@ -298,9 +298,9 @@ func (d *drive) payTerm(tx *command.Tx, until int64) error {
 }
 
 // termPurchase describes a payment for the term up to a time.
-func (d *drive) termPurchase(r kv.Reader, until int64) *usage.Purchase {
+func (d *drive) termPurchase(r kv.Reader, until int64) *billing.Purchase {
 	purpose := ledger.Purpose{Kind: "storage", Project: tree.RefTo(r, d.project), Resource: tierResource(d.tier), Plan: planName}
-	return &usage.Purchase{Name: d.holdName(), Purpose: purpose, Resource: d.billing.term.plan.Resource, UsedAt: until - 1}
+	return &billing.Purchase{Name: d.holdName(), Purpose: purpose, Resource: d.billing.term.plan.Resource, UsedAt: until - 1}
 }
 
 // listHolds implements command.Hooks.Holds. It lists the money that prepaid terms still reserve.
@@ -348,7 +348,7 @@ func (d *drive) checkPaid(r kv.Reader, now int64) error {
 		if t.tier == d.tier && d.billing.term.until > now {
 			continue
 		}
-		if month, ok := usage.Overdue(r, d.project, tierResource(t.tier), now-overdueAfter, now); ok {
+		if month, ok := billing.Overdue(r, d.project, tierResource(t.tier), now-overdueAfter, now); ok {
 			return fault.Denied.New(`drive %s is read-only, because the storage bill of %s for %s is more than 30 days overdue: pay it, and run "acquired usage settle"`,
 				d.path, d.project, calendar.Format(month)[:7]).With("path", string(d.path)).With("read_only", "unpaid")
 		}

@@ -50,7 +50,7 @@ type drive struct {
 	uploads, shares uint64
 	// claimed is the quota that the drive's claims currently hold. Only its rows and tiers are used.
 	claimed tally
-	billing billing
+	billing billingState
 }
 
 func (d *drive) fields(f kv.Fields) kv.Fields {

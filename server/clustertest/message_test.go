@@ -26,7 +26,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	elements "acquired/server/rpc"
+	"acquired/server/rpc"
 	"acquired/server/servertest"
 )
 
@@ -157,7 +157,7 @@ func TestLargestRequestsAreTaken(t *testing.T) {
 			t.Fatal(err)
 		}
 		of := m.ProtoReflect().Descriptor()
-		if got := elements.Elements(of, b, 1<<30); got > server.MaxElements {
+		if got := rpc.Elements(of, b, 1<<30); got > server.MaxElements {
 			t.Errorf("%s: %d elements, over the limit of %d", of.Name(), got, server.MaxElements)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	fsmusage "acquired/fsm/billing"
+	"acquired/fsm/billing"
 	"acquired/fsm/core/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -217,7 +217,7 @@ func allocationFacts(v *visit, vs values) ([]field, error) {
 		return nil, err
 	}
 	return []field{
-		{"Project", sayProject(v, vs, a.Project)}, {"Granted", unit.Amount(fsmusage.StandingOf(a).Total, a.Asset)},
+		{"Project", sayProject(v, vs, a.Project)}, {"Granted", unit.Amount(billing.StandingOf(a).Total, a.Asset)},
 		{"Left", unit.Amount(a.Left, a.Asset)}, {"Last day", lastDay(cmp.Or(a.RenewsUntilUnixNanos, a.EndUnixNanos))},
 	}, nil
 }
@@ -257,7 +257,7 @@ func paidDebtsAnswer(_ *visit, vs values, res proto.Message) (done string, warni
 // debtFor returns the debt of a project that an allocation could pay, with its asset, or "".
 func (v *visit) debtFor(project string, a *pb.ProjectAllocation) (string, error) {
 	overdue, err := v.overdueBills(project)
-	debt := fsmusage.PayableDebt(overdue, a.Asset, a.Resources)
+	debt := billing.PayableDebt(overdue, a.Asset, a.Resources)
 	if err != nil || debt == "" {
 		return "", err
 	}
@@ -324,7 +324,7 @@ func renewalDefaults(v *visit, vs values) (values, error) {
 	if err != nil {
 		return nil, err
 	}
-	next := fsmusage.Renewal(a, &pb.RenewAllocationRequest{}, time.Now().UnixNano())
+	next := billing.Renewal(a, &pb.RenewAllocationRequest{}, time.Now().UnixNano())
 	return values{"amount": unit.Amount(next.Amount, ""), "start": dateInput(next.StartUnixNanos), "end": dateInput(next.EndUnixNanos - 1)}, nil
 }
 

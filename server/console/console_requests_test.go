@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	fsmusage "acquired/fsm/billing"
+	"acquired/fsm/billing"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/servertest"
 )
@@ -207,7 +207,7 @@ func TestRenewingAUsedUpAllocationShowsTheDebt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, must := startMeteredCentre(t), check(t)
-		note := fsmusage.ImportNote{Text: "ERC 101", Award: "1000 until 2049-12-31", Used: "900"}
+		note := billing.ImportNote{Text: "ERC 101", Award: "1000 until 2049-12-31", Used: "900"}
 		must(c.Operator().Allocation.Grant(t.Context(), &pb.GrantAllocationRequest{
 			Project: "/project/p", Source: pool, Amount: "100", StartUnixNanos: inDays(-20), EndUnixNanos: inDays(100), Description: note.String(),
 		}))

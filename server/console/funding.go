@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	fsmusage "acquired/fsm/billing"
+	"acquired/fsm/billing"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -85,7 +85,7 @@ func fieldOf(p *pb.ProjectDescription, name string) string {
 }
 
 func (f *funding) addAmounts(a *pb.ProjectAllocation, passedOn string) {
-	granted := fsmusage.StandingOf(a).Total
+	granted := billing.StandingOf(a).Total
 	if f.Asset == "" && isZero(passedOn) { // the usual case needs no arithmetic
 		f.Granted, f.Used, f.Reserved, f.Left = granted, a.Used, a.Reserved, a.Left
 	} else {
@@ -121,7 +121,7 @@ func (f *funding) addDates(a *pb.ProjectAllocation, now time.Time) {
 		return
 	}
 	f.Frozen = f.Frozen || a.State == "frozen"
-	standing := fsmusage.StandingOf(a)
+	standing := billing.StandingOf(a)
 	f.Lapses = earliest(f.Lapses, standing.LastsUntilUnixNanos)
 	f.Soon = endsSoon(f.Lapses, now)
 	if endsSoon(a.EndUnixNanos, now) {

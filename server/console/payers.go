@@ -11,7 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	fsmusage "acquired/fsm/billing"
+	"acquired/fsm/billing"
 	fsmproject "acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -326,7 +326,7 @@ func changedPayerAnswer(v *visit, vs values, m proto.Message) (done string, warn
 	}
 	if isHigherBudget(payer.Most, vs[storedBudgetValue]) && vs["start"] == "" {
 		overdue, _ := v.overdueBills(vs["project"])
-		if fsmusage.PayableDebt(overdue, payer.Asset, payer.Resources) != "" {
+		if billing.PayableDebt(overdue, payer.Asset, payer.Resources) != "" {
 			done += " Debts that the old budget caused are paid with the next hourly payment (daily for closed months), as far as the funds go."
 		}
 	}

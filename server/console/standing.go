@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	fsmusage "acquired/fsm/billing"
+	"acquired/fsm/billing"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/shared/frontend/statement"
@@ -57,7 +57,7 @@ type allocationView struct {
 }
 
 // Note is the description, without the mark by which "project import" recognizes the allocation.
-func (a allocationView) Note() string { return fsmusage.ParseImportNote(a.Description).Text }
+func (a allocationView) Note() string { return billing.ParseImportNote(a.Description).Text }
 
 // Renewable reports whether the allocation has no renewal yet, not even a renewal that starts after a gap.
 func (a allocationView) Renewable() bool { return a.RenewedBy == "" && a.Renew == "" }
@@ -126,7 +126,7 @@ func dueByAsset(bills []*pb.UsageBill) map[string]*total {
 func (s *standing) assess(granted []*pb.ProjectAllocation, overdue []*pb.UsageBill, now time.Time) {
 	for _, a := range granted {
 		view := viewAllocation(a, now)
-		view.PaysDebts = !isZero(a.Left) && fsmusage.PayableDebt(overdue, a.Asset, a.Resources) != ""
+		view.PaysDebts = !isZero(a.Left) && billing.PayableDebt(overdue, a.Asset, a.Resources) != ""
 		if a.State == "ended" || a.State == "cancelled" {
 			s.Past = slices.Insert(s.Past, 0, view)
 		} else {
@@ -190,7 +190,7 @@ func (s *standing) alert(format string, args ...any) {
 }
 
 func viewAllocation(a *pb.ProjectAllocation, now time.Time) allocationView {
-	outlook := fsmusage.StandingOf(a)
+	outlook := billing.StandingOf(a)
 	view := allocationView{ProjectAllocation: a, Total: outlook.Total, Status: a.State, Renewed: outlook.Renewed}
 	if a.State != "active" {
 		return view

@@ -18,7 +18,7 @@ import (
 	"acquired/fsm/core/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	wording "acquired/server/shared/frontend/person"
+	"acquired/server/shared/frontend/person"
 	"acquired/server/shared/sheet"
 )
 
@@ -163,7 +163,7 @@ func (p *Plan) Apply(ctx context.Context) error {
 }
 
 func (p *Plan) addEffects(subject string, effects *pb.MembershipEffects) {
-	if text := wording.DescribeEffects(effects); text != "" {
+	if text := person.DescribeEffects(effects); text != "" {
 		p.Effects = append(p.Effects, subject+": "+text)
 	}
 }
