@@ -19,7 +19,7 @@
 // The tests named TestProperty compare two runs of the state machine, and so can show that a rule itself is
 // poor. -pairs is the number of their histories; make test-billing-properties runs 2,000 of each.
 //
-// The histories leave these to the tests of package usage:
+// The histories leave these to the tests of package billing:
 //
 //   - intervals, undoing imports, member caps, and refunds and moves of Slurm jobs by their ids
 //   - several records in a call, several instances or plans of a resource, and new versions of a plan

@@ -7,7 +7,7 @@
 //   - If it does not, Limit.Charge remembers who created it, until Limit.Release.
 //
 // Usage is kept by the identity of a principal, so it follows a rename and a namesake starts at zero.
-// Nothing is counted below format 4. Package manage has the calls that list and change limits.
+// Nothing is counted below format 4. Package fsm/userlimit has the calls that list and change limits.
 package userlimit
 
 import (

@@ -88,7 +88,7 @@ func wantStanding(t *testing.T, m *fsmtest.Machine, what string, caller command.
 	}
 	_, asked := fsmtest.Ask(m.As(caller), acl.Check, &pb.CheckRequest{Operation: "View", Path: "/"})
 	if fmt.Sprint(asked) != fmt.Sprint(fault.Reworded(err)) {
-		t.Errorf("%s: a query says %v, Standing %v", what, asked, err)
+		t.Errorf("%s: a query says %v, CheckCredential %v", what, asked, err)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // What was found to be wrong with the money of Acquire, or promised and not there,
-// each shown as it is here. Races are in server, cheques in acquire_cheque_test.go.
+// each shown as it is here. Races are in server/clustertest, cheques in acquire_cheque_test.go.
 
 // TestAcquireDefectBinaryFloat: every value went through a binary float there:
 // large ones came out different, or were refused.

@@ -222,7 +222,7 @@ func (e *estate) has(account string, millionths int64) bool {
 }
 
 // TestAcquireL8 in one machine: any interleaving of transfers ends in the sum of
-// their effects. That of clients that race is in server.
+// their effects. That of clients that race is in server/clustertest.
 func TestAcquireL8(t *testing.T) {
 	t.Parallel()
 	e := newEstate(t)

@@ -24,7 +24,7 @@ import (
 // The acceptance cases of Acquire about money, each under the name it has there.
 // Where what is promised here is another thing, the test shows that and its
 // comment says why. X12 is in acquire_cheque_test.go; X8, X22 and X24 need several
-// nodes and are in server, where X26 is too.
+// nodes and are in server/clustertest, where X26 is too.
 //
 // The other cases X are not about money, and have no test of their name. X14 to X18 are
 // about files and jobs, of which the ledger knows nothing. What the rest ask for is

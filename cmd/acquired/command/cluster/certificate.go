@@ -69,7 +69,7 @@ func WriteCertificate(files, principal string, operator bool, contextPath string
 	return issued, cli.WriteSecret(contextPath, content)
 }
 
-// MatchCertificate checks that an existing context file has the certificate that Write would issue for the same arguments. It
+// MatchCertificate checks that an existing context file has the certificate that WriteCertificate would issue for the same arguments. It
 // accepts an expired certificate, because services renew their certificates without changing the file. It does not need
 // ca.key.
 func MatchCertificate(files, principal string, operator bool, contextPath string) (IssuedCertificate, error) {

@@ -12,7 +12,7 @@ import (
 // This file defines the keys that billing's tables share. They identify a project or a resource by its NodeID. A NodeID is
 // the unique id of a node of the tree, which a later node with the same path does not share.
 
-// NodeID is the NodeID of a node of the tree, as a key.
+// NodeID is the unique id of a node of the tree, as a key.
 type NodeID uint64
 
 // AppendKey implements kv.Key.

@@ -23,7 +23,7 @@ import (
 // everybody stands for all members in an annotation.
 const everybody = "*"
 
-// restrictions are what the annotations of package slurmtag mean for a project on one cluster.
+// restrictions are what the Slurm annotations of package acl mean for a project on one cluster.
 type restrictions struct {
 	v        *command.ReadView
 	project  *tree.Node
