@@ -13,7 +13,7 @@ import (
 )
 
 // The machine stores each command's answer (its response or refusal), so that a retry gets the same result instead
-// of running again: see requests.go. This file has the storage layout of those answers, and their keys.
+// of running again: see retry.go. This file has the storage layout of those answers, and their keys.
 
 // answerPage holds the answers to all commands of one log entry, so storing them takes a single write.
 // Pages have no index on disk: see answerIndex.

@@ -10,7 +10,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 )
 
 // A caller could use a transaction to grant itself a permission, use it, and roll everything back without leaving a
@@ -66,7 +66,7 @@ func (a *accessTracker) changedOldRule(tx *command.Tx) bool {
 	before, after := facts.Changed(tx.Tx, a.mark)
 	for _, object := range slices.Concat(before.Objects, after.Objects) {
 		isRule := object.Kind == "clause" || object.Kind == "annotation" && strings.HasPrefix(object.Name, tree.TagTwoPeople)
-		isRule = isRule || permission.Describes(object)
+		isRule = isRule || grants.Describes(object)
 		if isRule && a.isOld(tx, object.Node.Path) {
 			return true
 		}
@@ -76,7 +76,7 @@ func (a *accessTracker) changedOldRule(tx *command.Tx) bool {
 
 // movedOldNode reports whether a node that existed before has gone to another directory.
 func (a *accessTracker) movedOldNode(tx *command.Tx) bool {
-	if tx.Format < permission.Format {
+	if tx.Format < grants.Format {
 		return false
 	}
 	formerly := make(map[path.Path]uint64) // the NodeID of the changed nodes, by their former paths
@@ -130,10 +130,10 @@ func (a *accessTracker) gainedOldRole(tx *command.Tx) bool {
 }
 
 func (a *accessTracker) isGrantedOldNode(tx *command.Tx, role path.Path) bool {
-	if permission.Grants.Empty(tx) {
+	if grants.Grants.Empty(tx) {
 		return false
 	}
-	for grant := range permission.Grants.Naming(tx, tree.RefTo(tx, role).NodeID) {
+	for grant := range grants.Grants.Naming(tx, tree.RefTo(tx, role).NodeID) {
 		if !a.created[grant.At.NodeID] {
 			return true
 		}

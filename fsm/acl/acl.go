@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/identity"
 	"acquired/fsm/identity/keylimit"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 	"acquired/proto/fault"
 )
@@ -93,8 +93,8 @@ type subject struct {
 	// grantsAt, if it is after now, leaves out the grants that will have expired by then.
 	grantsAt int64
 	// node and groupNodes cache the results of self and groups.
-	node       permission.Node
-	groupNodes []permission.Node
+	node       grants.Node
+	groupNodes []grants.Node
 }
 
 // BarrenFor returns a function that reports whether an existing path is "barren": the caller is certain to lack one

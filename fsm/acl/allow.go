@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -63,7 +63,7 @@ func (c *changer) allow(p path.Path, a *pb.Annotation) (written tree.Header, err
 
 // hasGrantsAround reports whether a grant of an operation applies to a path or to one below it.
 func hasGrantsAround(tx *command.Tx, p path.Path, o command.Operation) bool {
-	for _, grants := range []iter.Seq[permission.Rule]{permission.Grants.Above(tx, p), permission.Grants.Below(tx, p, "")} {
+	for _, grants := range []iter.Seq[grants.Rule]{grants.Grants.Above(tx, p), grants.Grants.Below(tx, p, "")} {
 		for grant := range grants {
 			if grant.Has(tx.Time, o) {
 				return true

@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -162,7 +162,7 @@ func (c *changer) apply(change *pb.Change) (written tree.Header, err error) {
 	case *pb.Change_Deny:
 		return written, c.deny(change.Deny)
 	}
-	if c.tx.Format < permission.Format {
+	if c.tx.Format < grants.Format {
 		return written, fault.Invalid.New("a change is to create, remove, move, annotate or unannotate")
 	}
 	return written, fault.Invalid.New("a change must be one of create, remove, move, annotate, unannotate, grant, revoke or deny")

@@ -9,7 +9,7 @@ import (
 	"acquired/fsm/core/worklimit"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 	"acquired/proto/fault"
 )
@@ -163,7 +163,7 @@ func pathsNaming(r kv.Reader, subject path.Path) (paths []path.Path) {
 	if n == nil {
 		return nil
 	}
-	for _, t := range permission.Tables {
+	for _, t := range grants.Tables {
 		for rule := range t.Naming(r, n.NodeID) {
 			paths = append(paths, rule.At.Path)
 		}

@@ -3,7 +3,7 @@ package acl
 import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 )
 
@@ -136,7 +136,7 @@ func (o *ownParts) add(s *side, at resolvedPath, p *part) {
 		o.under, o.bySubject = make(map[markedPath][]*part), make(map[uint64][]markedPath)
 	}
 	for above := range at.principalsAt.Ancestors() {
-		if !permission.IsMarked(s.r, above) {
+		if !grants.IsMarked(s.r, above) {
 			continue
 		}
 		marked := markedPath{s, above}
@@ -149,7 +149,7 @@ func (o *ownParts) add(s *side, at resolvedPath, p *part) {
 
 // addSubjects indexes a path under each principal that its grants and denials name.
 func (o *ownParts) addSubjects(marked markedPath) {
-	for _, t := range permission.Tables {
+	for _, t := range grants.Tables {
 		for rule := range t.At(marked.side.r, marked.path) {
 			if !rule.Subject.IsGroup() {
 				o.bySubject[rule.Subject.NodeID] = append(o.bySubject[rule.Subject.NodeID], marked)

@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 )
 
@@ -58,7 +58,7 @@ func (s *side) resolve(exists bool, p path.Path) resolvedPath {
 	if clauses := tree.Clauses(s.r, p); len(clauses) > 0 {
 		at.rights = applyClauses(at.rights, clauses, s.caller.now)
 	}
-	for _, t := range permission.Tables {
+	for _, t := range grants.Tables {
 		mark := t.MarkAt(s.r, p)
 		if mark != nil && mark.HasGroups {
 			at.groupsAt = p

@@ -3,7 +3,7 @@ package acl
 import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -26,7 +26,7 @@ type replacement struct{ defaults, strict, written int }
 // findReplacements counts the clauses that a request replaces. It runs before any change is applied, so that
 // it does not matter whether a removal comes before or after the new clause.
 func findReplacements(tx *command.Tx, changes []*pb.Change) map[clauseKind]replacement {
-	if tx.Format < permission.Format || len(changes) < 2 {
+	if tx.Format < grants.Format || len(changes) < 2 {
 		return nil
 	}
 	found := make(map[clauseKind]replacement)

@@ -11,7 +11,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 	"acquired/proto/fault"
 )
@@ -121,11 +121,11 @@ func permissionLostAt(r kv.Reader, now int64, caller *command.Caller, ends roleE
 
 // grantEnds returns the future expiry times of the caller's grants that apply to a path.
 func grantEnds(r kv.Reader, caller *command.Caller, now int64, p path.Path) (times []int64) {
-	if permission.Grants.Empty(r) {
+	if grants.Grants.Empty(r) {
 		return nil
 	}
 	who := subjectOf(r, now, caller)
-	who.eachRule(permission.Grants, p, func(grant *permission.Rule) {
+	who.eachRule(grants.Grants, p, func(grant *grants.Rule) {
 		for _, entry := range grant.Entries {
 			if entry.End > now {
 				times = append(times, entry.End)

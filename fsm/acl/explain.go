@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -133,8 +133,8 @@ func (s *subject) explainClauses(asker *subject, o command.Operation, p path.Pat
 
 // explainPermissions returns the subject's grants and denials of an operation and of View, from the root down.
 func (s *subject) explainPermissions(asker *subject, o command.Operation, p path.Path) (all []*pb.PermissionEntry) {
-	for _, t := range permission.Tables {
-		s.eachRule(t, p, func(rule *permission.Rule) {
+	for _, t := range grants.Tables {
+		s.eachRule(t, p, func(rule *grants.Rule) {
 			all = append(all, asker.showEntries(t, rule, setOf(command.View)|setOf(o))...)
 		})
 	}

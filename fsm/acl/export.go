@@ -10,7 +10,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -64,17 +64,17 @@ func answerExport(v *command.ReadView, req *pb.ExportRequest) (*pb.ExportRespons
 // exportPermissions returns a node's denials, and whether the node has grants. It only considers the rules that the
 // Permissions query would show to the subject.
 func exportPermissions(who *subject, p path.Path) (denials []*pb.PermissionEntry, hasGrants bool) {
-	if !permission.IsMarked(who.r, p) {
+	if !grants.IsMarked(who.r, p) {
 		return nil, false
 	}
 	list := permissionList{who: *who, path: p}
-	for rule := range permission.Denials.At(who.r, p) {
+	for rule := range grants.Denials.At(who.r, p) {
 		if list.shows(&rule) {
-			denials = append(denials, who.showEntries(permission.Denials, &rule, ^operationSet(0))...)
+			denials = append(denials, who.showEntries(grants.Denials, &rule, ^operationSet(0))...)
 		}
 	}
 	slices.SortFunc(denials, compareEntries)
-	for rule := range permission.Grants.At(who.r, p) {
+	for rule := range grants.Grants.At(who.r, p) {
 		if operationsOf(&rule, who.now) != 0 && list.shows(&rule) {
 			return denials, true
 		}

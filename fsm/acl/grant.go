@@ -11,7 +11,7 @@ import (
 	"acquired/fsm/core/userlimit"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -39,18 +39,18 @@ type permissionRequest interface {
 // permissionChange is a parsed and authorized permissionRequest: the caller has Admin on the node, and may
 // View the subjects.
 type permissionChange struct {
-	at         permission.Node
+	at         grants.Node
 	operations []command.Operation
-	subjects   []permission.Node
+	subjects   []grants.Node
 	// hidden lists the subjects that the caller may not View, and that the request selected with a
 	// placeholder such as "/user/~hidden". It is empty unless the request removes rules.
-	hidden []permission.Node
+	hidden []grants.Node
 }
 
 // parsePermissions parses and authorizes a request. removedFrom is the table from which the request removes
 // rules, or nil if it adds them. A removal may select hidden subjects by the placeholder that listings show
 // for them, such as "/user/~hidden".
-func (c *changer) parsePermissions(req permissionRequest, removedFrom *permission.Table) (change permissionChange, err error) {
+func (c *changer) parsePermissions(req permissionRequest, removedFrom *grants.Table) (change permissionChange, err error) {
 	if err := requireGrantFormat(c.tx, "a grant or denial"); err != nil {
 		return change, err
 	}
@@ -71,7 +71,7 @@ func (c *changer) parsePermissions(req permissionRequest, removedFrom *permissio
 	if err := who.require(command.Admin, n.Path); err != nil {
 		return change, err
 	}
-	change.at = permission.Node{Path: n.Path, NodeID: n.NodeID}
+	change.at = grants.Node{Path: n.Path, NodeID: n.NodeID}
 	for _, name := range req.GetTo() {
 		if removedFrom != nil && isStandIn(name) && !who.mayView(path.Path(name)) {
 			change.hidden = append(change.hidden, who.hiddenSubjects(removedFrom, n.Path, name)...)
@@ -92,7 +92,7 @@ func (c *changer) parsePermissions(req permissionRequest, removedFrom *permissio
 func isStandIn(name string) bool { return name == standIn(tree.Roles) || name == standIn(tree.Users) }
 
 // hiddenSubjects returns the subjects of a path's rules that appear to s as the given placeholder.
-func (s *subject) hiddenSubjects(t *permission.Table, p path.Path, shownAs string) (subjects []permission.Node) {
+func (s *subject) hiddenSubjects(t *grants.Table, p path.Path, shownAs string) (subjects []grants.Node) {
 	for rule := range t.At(s.r, p) {
 		if s.nameOfSubject(rule.Subject) == shownAs {
 			subjects = append(subjects, rule.Subject)
@@ -104,8 +104,8 @@ func (s *subject) hiddenSubjects(t *permission.Table, p path.Path, shownAs strin
 // requireGrantFormat refuses a feature until the cluster is upgraded to the format that introduced grants.
 // Without this check, a simulation could use the feature before the upgrade.
 func requireGrantFormat(tx *command.Tx, feature string) error {
-	if tx.Format < permission.Format {
-		return fault.Conflict.New("%s needs format %d, and the cluster is at %d: run `acquired cluster upgrade`", feature, permission.Format, tx.Format)
+	if tx.Format < grants.Format {
+		return fault.Conflict.New("%s needs format %d, and the cluster is at %d: run `acquired cluster upgrade`", feature, grants.Format, tx.Format)
 	}
 	return nil
 }
@@ -125,26 +125,26 @@ func parseOperations(names []string) (operations []command.Operation, err error)
 
 // findSubject looks up the subject of a grant or denial, which must be visible to s. A project stands for
 // its member role.
-func (s *subject) findSubject(name string) (permission.Node, error) {
+func (s *subject) findSubject(name string) (grants.Node, error) {
 	if name == everyone {
-		return permission.Everyone, nil
+		return grants.Everyone, nil
 	}
 	p, err := path.Parse(name)
 	isKnownKind := tree.Roles.Covers(p) || tree.Projects.Covers(p) || canHoldRoles(p)
 	if err != nil || !isKnownKind {
-		return permission.Node{}, fault.Invalid.New("%s is not the path of a role, a user, a workload or a project, nor %q", fault.Quote(name), everyone).With("field", "to")
+		return grants.Node{}, fault.Invalid.New("%s is not the path of a role, a user, a workload or a project, nor %q", fault.Quote(name), everyone).With("field", "to")
 	}
 	n := tree.Find(s.r, p)
 	if n == nil || p != s.principal && !s.mayView(p) {
-		return permission.Node{}, command.NotFound(p)
+		return grants.Node{}, command.NotFound(p)
 	}
 	switch {
 	case tree.IsProject(p):
-		return permission.Node(tree.RefTo(s.r, memberRoleOf(p))), nil
+		return grants.Node(tree.RefTo(s.r, memberRoleOf(p))), nil
 	case !tree.IsRole(n) && !identity.IsPrincipal(n):
-		return permission.Node{}, fault.Invalid.New("%s is a directory: name a role, a user, a workload or a project", p).With("field", "to")
+		return grants.Node{}, fault.Invalid.New("%s is a directory: name a role, a user, a workload or a project", p).With("field", "to")
 	}
-	return permission.Node{Path: p, NodeID: n.NodeID}, nil
+	return grants.Node{Path: p, NodeID: n.NodeID}, nil
 }
 
 func memberRoleOf(project path.Path) path.Path {
@@ -171,7 +171,7 @@ func (c *changer) grant(req *pb.GrantPermissionRequest) error {
 		return err
 	}
 	c.warnOfEach(&change, c.expiryWarner(end))
-	if err := c.add(permission.Grants, &change, end); err != nil {
+	if err := c.add(grants.Grants, &change, end); err != nil {
 		return err
 	}
 	c.warnOfEach(&change, c.obstacleToGrant)
@@ -183,7 +183,7 @@ func (c *changer) grant(req *pb.GrantPermissionRequest) error {
 // refuses grants that would outlast the caller's own Admin permission, with one exception: a caller who has Admin
 // through a temporary role may make permanent grants to other individual principals. end is the expiry of the
 // grants, or 0 for never.
-func (c *changer) mayGrantTo(subjects []permission.Node, p path.Path, end int64) error {
+func (c *changer) mayGrantTo(subjects []grants.Node, p path.Path, end int64) error {
 	for _, to := range subjects {
 		if tree.Roles.Covers(to.Path) {
 			if err := c.caller().require(c.permissionForRole(command.UseRole, to.Path)); err != nil {
@@ -203,12 +203,12 @@ func (c *changer) mayGrantTo(subjects []permission.Node, p path.Path, end int64)
 
 // revoke removes grants, and warns if their subjects still have access in another way.
 func (c *changer) revoke(req *pb.RevokePermissionRequest) error {
-	change, err := c.parsePermissions(req, permission.Grants)
+	change, err := c.parsePermissions(req, grants.Grants)
 	if err != nil {
 		return err
 	}
 	c.guard.notePermissionLoss(change.at.Path, change.operations)
-	c.removePermissions(permission.Grants, &change)
+	c.removePermissions(grants.Grants, &change)
 	c.warnOfEach(&change, c.remainingAccess)
 	if c.permissionsChanged == 0 { // the caller might have meant to remove a denial instead
 		c.warnOfEach(&change, c.remainingDenial)
@@ -230,7 +230,7 @@ func (c *changer) deny(req *pb.DenyPermissionRequest) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(change.subjects, permission.Node.IsGroup) {
+	if slices.ContainsFunc(change.subjects, grants.Node.IsGroup) {
 		return errDeniesGroup()
 	}
 	if end := EndOfPermission(c.tx, &c.tx.Caller, command.Admin, change.at.Path); end != 0 {
@@ -240,7 +240,7 @@ func (c *changer) deny(req *pb.DenyPermissionRequest) error {
 		return err
 	}
 	c.guard.notePermissionLoss(change.at.Path, change.operations)
-	if err := c.add(permission.Denials, &change, 0); err != nil {
+	if err := c.add(grants.Denials, &change, 0); err != nil {
 		return err
 	}
 	c.warnOfEach(&change, c.remainingAsAuditor)
@@ -252,7 +252,7 @@ func (c *changer) deny(req *pb.DenyPermissionRequest) error {
 // requires an Admin permission that does not expire. Admin through a temporary role is accepted too, unless
 // the denial names the caller.
 func (c *changer) liftDenials(req *pb.DenyPermissionRequest) error {
-	change, err := c.parsePermissions(req, permission.Denials)
+	change, err := c.parsePermissions(req, grants.Denials)
 	if err != nil {
 		return err
 	}
@@ -270,17 +270,17 @@ func (c *changer) liftDenials(req *pb.DenyPermissionRequest) error {
 	if err := c.caller().checkSecondBelow(change.at.Path); err != nil {
 		return err
 	}
-	c.removePermissions(permission.Denials, &change)
+	c.removePermissions(grants.Denials, &change)
 	c.warnOfEach(&change, c.remainingDenial)
 	return nil
 }
 
 // add stores a grant or denial for each subject and operation, and records an event if anything changed.
-func (c *changer) add(t *permission.Table, change *permissionChange, end int64) error {
+func (c *changer) add(t *grants.Table, change *permissionChange, end int64) error {
 	by := userlimit.User(tree.RefTo(c.tx, c.tx.Caller.Principal))
 	for _, to := range change.subjects {
 		for _, o := range change.operations {
-			changed, err := t.Add(c.tx, change.at, to, permission.Entry{Operation: o, End: end}, by)
+			changed, err := t.Add(c.tx, change.at, to, grants.Entry{Operation: o, End: end}, by)
 			if err != nil {
 				return err
 			}
@@ -297,7 +297,7 @@ func (c *changer) add(t *permission.Table, change *permissionChange, end int64) 
 
 // removePermissions removes the grant or denial of each subject and operation, and records an event if any
 // existed.
-func (c *changer) removePermissions(t *permission.Table, change *permissionChange) {
+func (c *changer) removePermissions(t *grants.Table, change *permissionChange) {
 	for _, to := range slices.Concat(change.subjects, change.hidden) {
 		for _, o := range change.operations {
 			if t.Remove(c.tx, change.at.Path, to, o) {

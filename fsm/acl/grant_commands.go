@@ -4,18 +4,18 @@ import (
 	"acquired/fsm/audit"
 	"acquired/fsm/core/command"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 )
 
 // The commands of the Permission service. Each runs as a Change request with a single change. They are declared public,
 // because that change is authorized when it is applied.
 var (
-	Grant = command.Since(permission.Format, command.Audited(
+	Grant = command.Since(grants.Format, command.Audited(
 		command.Define(&Commands, "permission.grant", command.Public[*pb.GrantPermissionRequest], runGrant), noteGrant))
-	Revoke = command.Since(permission.Format, command.Audited(command.Essential(
+	Revoke = command.Since(grants.Format, command.Audited(command.Essential(
 		command.Define(&Commands, "permission.revoke", command.Public[*pb.RevokePermissionRequest], runRevoke)), noteRevoke))
-	Deny = command.Since(permission.Format, command.Audited(command.EssentialIf(
+	Deny = command.Since(grants.Format, command.Audited(command.EssentialIf(
 		command.Define(&Commands, "permission.deny", command.Public[*pb.DenyPermissionRequest], runDeny), addsDenials), noteDeny))
 )
 
@@ -62,20 +62,20 @@ func changePermissions(tx *command.Tx, req *pb.ChangeRequest) (*pb.ChangePermiss
 // that it has finished, even if some rules remain.
 func Expire(tx *command.Tx) (all bool) {
 	for {
-		rule, end, ok := permission.NextToExpire(tx)
+		rule, end, ok := grants.NextToExpire(tx)
 		hasExpired := ok && end <= tx.Time
 		// Stop if nothing is left to delete, or if this log entry has reached its limit on background work.
-		if !hasExpired && !permission.HasOrphans(tx) || tx.StepDone() || !tx.Expire() {
+		if !hasExpired && !grants.HasOrphans(tx) || tx.StepDone() || !tx.Expire() {
 			return true
 		}
 		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "permission.expire", ""
 		tx.RecordChanges()
 		if hasExpired {
-			permission.DropExpired(tx, rule)
+			grants.DropExpired(tx, rule)
 			tree.NoteAnnotation(tx, tree.Unannotated, rule.At.Path, tagPermission, 0)
 			tx.Note(command.NoteOn("expire a grant on", string(rule.At.Path)))
 		} else {
-			permission.DropOrphans(tx)
+			grants.DropOrphans(tx)
 			tx.Note(&command.Note{What: "delete the grants and denials of a removed subject"})
 		}
 		audit.EndExpiry(tx)

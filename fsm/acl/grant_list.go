@@ -11,7 +11,7 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -34,14 +34,14 @@ type permissionList struct {
 	path      path.Path
 	inherited bool
 	// to selects the rules of one subject. It is nil to list the rules of all subjects.
-	to *permission.Node
+	to *grants.Node
 }
 
 // listedRule is a rule with its position in the list, which also serves as the cursor. The position is the rule's
 // key, a space and the kind of rule, so a denial sorts before a grant with the same key.
 type listedRule struct {
-	permission.Rule
-	table    *permission.Table
+	grants.Rule
+	table    *grants.Table
 	position string
 }
 
@@ -59,7 +59,7 @@ func listPermissions(v *command.ReadView, req *pb.ListPermissionsRequest) (*pb.L
 		return nil, command.BadCursor(req.Cursor)
 	}
 	var rules []listedRule
-	for _, t := range permission.Tables {
+	for _, t := range grants.Tables {
 		rules = append(rules, list.first(t, string(after), limit+1)...)
 	}
 	slices.SortFunc(rules, func(a, b listedRule) int { return strings.Compare(a.position, b.position) })
@@ -93,9 +93,9 @@ func parsePermissionList(v *command.ReadView, req *pb.ListPermissionsRequest) (l
 }
 
 // first returns up to limit of a table's unexpired and visible rules that come after the given position.
-func (l *permissionList) first(t *permission.Table, after string, limit int) (found []listedRule) {
+func (l *permissionList) first(t *grants.Table, after string, limit int) (found []listedRule) {
 	key, _, _ := strings.Cut(after, " ")
-	for rule := range l.candidates(t, permission.Key(key)) {
+	for rule := range l.candidates(t, grants.Key(key)) {
 		position := string(rule.Key()) + " " + t.Kind
 		if position <= after || operationsOf(&rule, l.who.now) == 0 || !l.shows(&rule) {
 			continue
@@ -109,21 +109,21 @@ func (l *permissionList) first(t *permission.Table, after string, limit int) (fo
 }
 
 // candidates yields a superset of the requested rules, in order, starting at the given key.
-func (l *permissionList) candidates(t *permission.Table, from permission.Key) iter.Seq[permission.Rule] {
+func (l *permissionList) candidates(t *grants.Table, from grants.Key) iter.Seq[grants.Rule] {
 	r := l.who.r
-	var parts []iter.Seq[permission.Rule]
+	var parts []iter.Seq[grants.Rule]
 	switch {
 	case l.inherited:
 		for above := range l.path.Ancestors() {
 			parts = append(parts, t.AtFrom(r, above, from))
 		}
 	case l.to != nil:
-		parts = append(parts, t.NamingFrom(r, l.to.NodeID, max(from, permission.Key(l.path))))
+		parts = append(parts, t.NamingFrom(r, l.to.NodeID, max(from, grants.Key(l.path))))
 	default:
 		parts = append(parts, t.AtFrom(r, l.path, from), t.Below(r, l.path, from))
 	}
-	_, end := permission.RangeBelow(l.path)
-	return func(yield func(permission.Rule) bool) {
+	_, end := grants.RangeBelow(l.path)
+	return func(yield func(grants.Rule) bool) {
 		for _, part := range parts {
 			for rule := range part {
 				if rule.At.Path >= end || !yield(rule) {
@@ -137,7 +137,7 @@ func (l *permissionList) candidates(t *permission.Table, from permission.Key) it
 // shows reports whether a rule matches the request, and the caller may see it. The caller needs View on the path.
 // To see a rule that names an individual principal, the caller also needs Admin or Audit on the path, or must be
 // allowed to ask about that principal. An inherited rule is judged at the requested path.
-func (l *permissionList) shows(rule *permission.Rule) bool {
+func (l *permissionList) shows(rule *grants.Rule) bool {
 	judgedAt := rule.At.Path
 	if l.inherited {
 		judgedAt = l.path
@@ -145,7 +145,7 @@ func (l *permissionList) shows(rule *permission.Rule) bool {
 	switch {
 	case l.to != nil && rule.Subject.NodeID != l.to.NodeID, !l.path.Covers(judgedAt), !l.who.mayView(judgedAt):
 		return false
-	case rule.Subject != permission.Everyone && tree.Ref(rule.Subject).Find(l.who.r) == nil: // it is being deleted
+	case rule.Subject != grants.Everyone && tree.Ref(rule.Subject).Find(l.who.r) == nil: // it is being deleted
 		return false
 	case rule.Subject.IsGroup(), l.who.wouldAllow(command.Admin, judgedAt), l.who.wouldAllow(command.Audit, judgedAt):
 		return true
@@ -156,24 +156,24 @@ func (l *permissionList) shows(rule *permission.Rule) bool {
 // PathsGrantedTo returns up to limit paths with a grant that names a principal. It only includes the grants that
 // the caller could list.
 func PathsGrantedTo(r kv.Reader, caller *command.Caller, now int64, principal path.Path, limit int) (paths []string) {
-	to := permission.Node(tree.RefTo(r, principal))
+	to := grants.Node(tree.RefTo(r, principal))
 	list := &permissionList{who: subjectOf(r, now, caller), path: path.Root, to: &to}
 	if !list.who.mayView(principal) {
 		return nil
 	}
-	for _, rule := range list.first(permission.Grants, "", limit) {
+	for _, rule := range list.first(grants.Grants, "", limit) {
 		paths = append(paths, string(rule.At.Path))
 	}
 	return paths
 }
 
 // showEntries returns a rule's unexpired entries for the given operations, redacted for s.
-func (s *subject) showEntries(t *permission.Table, rule *permission.Rule, operations operationSet) (shown []*pb.PermissionEntry) {
+func (s *subject) showEntries(t *grants.Table, rule *grants.Rule, operations operationSet) (shown []*pb.PermissionEntry) {
 	for _, entry := range rule.Entries {
 		if entry.HoldsAt(s.now) && operations.has(entry.Operation) {
 			shown = append(shown, &pb.PermissionEntry{
 				Path: string(rule.At.Path), Operation: entry.Operation.String(), To: s.nameOfSubject(rule.Subject),
-				Denied: t == permission.Denials, EndUnixNanos: entry.End,
+				Denied: t == grants.Denials, EndUnixNanos: entry.End,
 			})
 		}
 	}
@@ -181,8 +181,8 @@ func (s *subject) showEntries(t *permission.Table, rule *permission.Rule, operat
 }
 
 // nameOfSubject returns the current path of a rule's subject, or a placeholder if that path is hidden from s.
-func (s *subject) nameOfSubject(to permission.Node) string {
-	if to == permission.Everyone {
+func (s *subject) nameOfSubject(to grants.Node) string {
+	if to == grants.Everyone {
 		return everyone
 	}
 	p := tree.Ref(to).Current(s.r)

@@ -17,7 +17,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
-	rules "acquired/fsm/tree/permission"
+	rules "acquired/fsm/tree/grants"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

@@ -9,7 +9,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 )
 
@@ -46,10 +46,10 @@ func (c *changer) warnOfEach(change *permissionChange, warn warner) {
 }
 
 // subjectFor returns a subject with which to evaluate the access of a principal, a role or everyone.
-func (c *changer) subjectFor(to permission.Node) subject {
+func (c *changer) subjectFor(to grants.Node) subject {
 	who := subject{r: c.tx, now: c.tx.Time}
 	switch {
-	case to == permission.Everyone:
+	case to == grants.Everyone:
 		who.closure = policy.NewClosure(nil)
 	case to.IsGroup():
 		who.closure = policy.NewClosure([]string{string(to.Path)})
@@ -60,16 +60,16 @@ func (c *changer) subjectFor(to permission.Node) subject {
 }
 
 // ruleSubject is the inverse of subjectFor: it returns the node that the grant or denial names.
-func (s *subject) ruleSubject() permission.Node {
+func (s *subject) ruleSubject() grants.Node {
 	subjects := s.grantSubjects()
 	return subjects[len(subjects)-1]
 }
 
 // subjectName returns a subject's name as requests spell it. A project's member role is shown as the
 // project.
-func subjectName(to permission.Node) string {
+func subjectName(to grants.Node) string {
 	switch {
-	case to == permission.Everyone:
+	case to == grants.Everyone:
 		return everyone
 	case tree.ProjectRoles.Covers(to.Path) && to.Path.Base() == tree.MemberRole:
 		return string(tree.ProjectOf(to.Path))
@@ -142,7 +142,7 @@ func takeoverByGrant(_ *subject, name string, o command.Operation, p path.Path) 
 
 // denialOf returns the path of a denial that applies to the subject, or "".
 func (s *subject) denialOf(o command.Operation, p path.Path) (at path.Path) {
-	s.eachRule(permission.Denials, p, func(rule *permission.Rule) {
+	s.eachRule(grants.Denials, p, func(rule *grants.Rule) {
 		if rule.Has(s.now, o) {
 			at = rule.At.Path
 		}
@@ -157,7 +157,7 @@ func (s *subject) mayApplyRolesSomewhere() bool {
 		return true
 	}
 	for _, to := range s.grantSubjects() {
-		for grant := range permission.Grants.NamingFrom(s.r, to.NodeID, permission.Key(tree.Users)) {
+		for grant := range grants.Grants.NamingFrom(s.r, to.NodeID, grants.Key(tree.Users)) {
 			if grant.Has(s.now, command.ApplyRole, command.Admin) && canHoldRoles(grant.At.Path) {
 				return true
 			}
@@ -172,7 +172,7 @@ func (c *changer) remainingAccess(who *subject, name string, o command.Operation
 		return c.remainingBelow(who, name, o, p)
 	}
 	caller, through := c.caller(), "the clauses"
-	who.eachRule(permission.Grants, p, func(grant *permission.Rule) {
+	who.eachRule(grants.Grants, p, func(grant *grants.Rule) {
 		if !grant.Has(c.tx.Time, o) {
 			return
 		}
@@ -189,9 +189,9 @@ func (c *changer) remainingAccess(who *subject, name string, o command.Operation
 // remainingBelow warns if the subject has grants on descendants of the path, which a revocation does not
 // remove. It only considers descendants that the caller administers, and names the first.
 func (c *changer) remainingBelow(who *subject, name string, o command.Operation, p path.Path) string {
-	start, end := permission.RangeBelow(p)
+	start, end := grants.RangeBelow(p)
 	caller := c.caller()
-	for grant := range permission.Grants.NamingFrom(c.tx, who.ruleSubject().NodeID, permission.Key(start)) {
+	for grant := range grants.Grants.NamingFrom(c.tx, who.ruleSubject().NodeID, grants.Key(start)) {
 		if grant.At.Path >= end {
 			break
 		}
@@ -205,7 +205,7 @@ func (c *changer) remainingBelow(who *subject, name string, o command.Operation,
 // expiryWarner returns a warner for a temporary grant that is about to become permanent, or the reverse.
 func (c *changer) expiryWarner(end int64) warner {
 	return func(who *subject, name string, o command.Operation, p path.Path) string {
-		before, exists := permission.Grants.Find(c.tx, p, who.ruleSubject()).Entry(o, c.tx.Time)
+		before, exists := grants.Grants.Find(c.tx, p, who.ruleSubject()).Entry(o, c.tx.Time)
 		switch {
 		case !exists || (before.End == 0) == (end == 0):
 			return ""

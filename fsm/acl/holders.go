@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 	pb "acquired/proto/acquired/v1"
 )
@@ -91,7 +91,7 @@ func (s *subject) hideConfidentialRoles(holder *pb.PermissionHolder) {
 
 // isDeniedToAny reports whether any principal is denied one of the operations on a path.
 func isDeniedToAny(r kv.Reader, now int64, p path.Path, operations ...command.Operation) bool {
-	for denial := range permission.Denials.Above(r, p) {
+	for denial := range grants.Denials.Above(r, p) {
 		if denial.Has(now, operations...) {
 			return true
 		}
@@ -102,13 +102,13 @@ func isDeniedToAny(r kv.Reader, now int64, p path.Path, operations ...command.Op
 // principalAt returns the subject for a principal's node. It has the roles that the tree gives the principal,
 // and none from a token.
 func principalAt(r kv.Reader, now int64, n *tree.Node) subject {
-	return subject{r: r, now: now, principal: n.Path, node: permission.Node{Path: n.Path, NodeID: n.NodeID}, closure: identity.Held(r, n, now)}
+	return subject{r: r, now: now, principal: n.Path, node: grants.Node{Path: n.Path, NodeID: n.NodeID}, closure: identity.Held(r, n, now)}
 }
 
 // hasOwnRules reports whether a grant or denial that applies to a path names the subject itself.
 func (s *subject) hasOwnRules(p path.Path) (found bool) {
-	for _, t := range permission.Tables {
-		s.eachRule(t, p, func(rule *permission.Rule) {
+	for _, t := range grants.Tables {
+		s.eachRule(t, p, func(rule *grants.Rule) {
 			found = found || !rule.Subject.IsGroup() && operationsOf(rule, s.now) != 0
 		})
 	}
@@ -143,8 +143,8 @@ func (s *subject) reasons(asker *subject, o command.Operation, p path.Path, righ
 			holder.Roles = append(holder.Roles, string(role))
 		}
 	}
-	s.eachRule(permission.Grants, p, func(grant *permission.Rule) {
-		holder.Grants = append(holder.Grants, asker.showEntries(permission.Grants, grant, setOf(o))...)
+	s.eachRule(grants.Grants, p, func(grant *grants.Rule) {
+		holder.Grants = append(holder.Grants, asker.showEntries(grants.Grants, grant, setOf(o))...)
 	})
 	slices.SortFunc(holder.Grants, compareEntries)
 	return holder

@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/proto/fault"
 )
 
@@ -114,5 +114,5 @@ func isNamedByRules(tx *command.Tx, role path.Path) bool {
 	for range tree.ClausesNaming(tx, role) {
 		return true
 	}
-	return !permission.Grants.Empty(tx) && permission.Grants.Names(tx, tree.RefTo(tx, role).NodeID)
+	return !grants.Grants.Empty(tx) && grants.Grants.Names(tx, tree.RefTo(tx, role).NodeID)
 }

@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 )
 
 // This file lets the lockout guard avoid visiting every grant. A principal can have a million grants, and
@@ -20,7 +20,7 @@ const manyGrants = 4096
 // noteGrantsOf marks the paths of a principal's own grants as changed. The principal is about to be removed
 // or to lose a role, and a grant has no effect unless its holder satisfies the non-default clauses.
 func (g *lockoutGuard) noteGrantsOf(tx *command.Tx, p path.Path) {
-	if permission.Grants.Empty(tx) {
+	if grants.Grants.Empty(tx) {
 		return
 	}
 	for _, at := range g.grantedPaths(tx, tree.RefTo(tx, p).NodeID) {
@@ -31,7 +31,7 @@ func (g *lockoutGuard) noteGrantsOf(tx *command.Tx, p path.Path) {
 // grantedPaths returns the paths on which a subject (a principal, a role or everyone) has a grant of Admin or
 // View. A crowded directory is returned instead of the paths in it, and is added to g.crowded.
 func (g *lockoutGuard) grantedPaths(tx *command.Tx, subjectID uint64) (paths []path.Path) {
-	var from permission.Key
+	var from grants.Key
 	for {
 		uncrowded, crowded := g.grantedPathsFrom(tx, subjectID, from)
 		paths = append(paths, uncrowded...)
@@ -40,17 +40,17 @@ func (g *lockoutGuard) grantedPaths(tx *command.Tx, subjectID uint64) (paths []p
 		}
 		g.crowded = append(g.crowded, crowded)
 		paths = append(paths, crowded)
-		_, end := permission.RangeBelow(crowded)
-		from = permission.Key(end)
+		_, end := grants.RangeBelow(crowded)
+		from = grants.Key(end)
 	}
 }
 
 // grantedPathsFrom scans a subject's grants from a key, up to the first crowded directory. It returns the
 // paths before that directory, and the directory, which is "" if the scan reached the end.
-func (g *lockoutGuard) grantedPathsFrom(tx *command.Tx, subjectID uint64, from permission.Key) (paths []path.Path, crowded path.Path) {
+func (g *lockoutGuard) grantedPathsFrom(tx *command.Tx, subjectID uint64, from grants.Key) (paths []path.Path, crowded path.Path) {
 	var directory path.Path
 	var grantsInDirectory, pathsBefore int
-	for grant := range permission.Grants.NamingFrom(tx, subjectID, from) {
+	for grant := range grants.Grants.NamingFrom(tx, subjectID, from) {
 		if top := stepTowards(path.Root, grant.At.Path); top != directory {
 			directory = top
 			grantsInDirectory = 0
@@ -84,10 +84,10 @@ func stepTowards(directory, p path.Path) path.Path {
 // grantedToAffectedGroups returns the paths on which Admin or View is granted to everyone or to an affected
 // role. Crowded directories are treated as in grantedPaths.
 func (s *orphanSearch) grantedToAffectedGroups() (paths []path.Path) {
-	if permission.Grants.Empty(s.tx) {
+	if grants.Grants.Empty(s.tx) {
 		return nil
 	}
-	paths = s.guard.grantedPaths(s.tx, permission.Everyone.NodeID)
+	paths = s.guard.grantedPaths(s.tx, grants.Everyone.NodeID)
 	for _, role := range s.guard.affectedRoles {
 		if n := tree.Find(s.tx, role); n != nil {
 			paths = append(paths, s.guard.grantedPaths(s.tx, n.NodeID)...)
@@ -100,21 +100,21 @@ func (s *orphanSearch) grantedToAffectedGroups() (paths []path.Path) {
 // has clauses and existed before the command: that child is reviewed separately, which covers the grants
 // below it if necessary.
 func (s *orphanSearch) reviewGrantsBelow(directory path.Path) {
-	from, end := permission.RangeBelow(directory)
+	from, end := grants.RangeBelow(directory)
 	for {
-		p := permission.Grants.FirstPath(s.tx, from, end)
+		p := grants.Grants.FirstPath(s.tx, from, end)
 		if p == "" {
 			return
 		}
 		child := stepTowards(directory, p)
 		if child != p && s.guard.oldPath(child) != "" && len(tree.Clauses(s.tx, child)) > 0 {
-			_, from = permission.RangeBelow(child)
+			_, from = grants.RangeBelow(child)
 			continue
 		}
 		if !s.reviewedGrants[p] {
 			s.reviewedGrants[p] = true
 			s.review(p)
 		}
-		from = permission.After(p)
+		from = grants.After(p)
 	}
 }

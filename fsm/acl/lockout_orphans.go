@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 	"acquired/proto/fault"
 )
@@ -70,11 +70,11 @@ func (g *lockoutGuard) findOrphans(tx *command.Tx) ([]path.Path, error) {
 				break
 			}
 		}
-		for p := range permission.Denials.PathsBelow(tx, root) {
+		for p := range grants.Denials.PathsBelow(tx, root) {
 			s.review(p)
 		}
 	}
-	if tx.Format >= permission.Format {
+	if tx.Format >= grants.Format {
 		s.reviewChanged(roots)
 	}
 	if g.reviewed > MaxReviewed {
@@ -112,7 +112,7 @@ func (s *orphanSearch) subtreesAtRisk() (roots []path.Path) {
 		}
 	}
 	onlyRulesChanged := len(s.guard.affectedRoles) == 0 && !s.guard.removedPrincipal
-	if (s.tx.Format >= permission.Format && onlyRulesChanged) || s.anyoneHoldsAffectedRoles() {
+	if (s.tx.Format >= grants.Format && onlyRulesChanged) || s.anyoneHoldsAffectedRoles() {
 		return subtreeRoots(roots)
 	}
 	// Find the nodes that depended on a principal that was removed or lost a role. Unless it had a grant,
@@ -128,7 +128,7 @@ func (s *orphanSearch) subtreesAtRisk() (roots []path.Path) {
 				roots = append(roots, p)
 			}
 			// Even if p still has administrators, a denial could lock them out of a descendant.
-			roots = slices.AppendSeq(roots, permission.Denials.PathsBelow(s.tx, p))
+			roots = slices.AppendSeq(roots, grants.Denials.PathsBelow(s.tx, p))
 		}
 	}
 	roots = append(roots, s.grantedToAffectedGroups()...)
@@ -179,7 +179,7 @@ func (s *orphanSearch) review(p path.Path) {
 			return
 		}
 		// Children that have or had rules of their own are reviewed separately.
-		if !s.guard.isChanged[oldPath] && len(tree.Clauses(s.tx, n.Path)) == 0 && !permission.IsMarked(s.tx, n.Path) {
+		if !s.guard.isChanged[oldPath] && len(tree.Clauses(s.tx, n.Path)) == 0 && !grants.IsMarked(s.tx, n.Path) {
 			s.orphans = append(s.orphans, oldPath)
 			return
 		}
@@ -194,7 +194,7 @@ const (
 
 // hasAdministrator reports whether any principal has View and Admin on a node, or on its children.
 func (s *orphanSearch) hasAdministrator(p path.Path, forChildren bool) bool {
-	if permission.ApplyTo(s.tx, p) {
+	if grants.ApplyTo(s.tx, p) {
 		search := newPrincipalSearch(s.tx, s.tx.Time, p, forChildren, command.View, command.Admin)
 		return search.anyMatch()
 	}
@@ -207,7 +207,7 @@ func (s *orphanSearch) hasAdministrator(p path.Path, forChildren bool) bool {
 // without clauses counts as satisfied. Where grants or denials apply, it returns hasAdministrator instead,
 // which can be false although the clauses are satisfied. That only makes the search cover more nodes.
 func (s *orphanSearch) anyoneMeetsClauses(p path.Path, forChildren bool) bool {
-	if permission.ApplyTo(s.tx, p) {
+	if grants.ApplyTo(s.tx, p) {
 		return s.hasAdministrator(p, forChildren)
 	}
 	rights := s.rights(p, forChildren)

@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/proto/fault"
 )
 
@@ -128,7 +128,7 @@ func (c *changer) mayRequireTwoPeople(p path.Path) error {
 
 // isAdminByGrantAlone reports whether a caller who has Admin on a path lacks it under the clauses.
 func (c *changer) isAdminByGrantAlone(p path.Path) bool {
-	if permission.Grants.Empty(c.tx) {
+	if grants.Grants.Empty(c.tx) {
 		return false
 	}
 	who := c.caller()

@@ -5,7 +5,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -43,7 +43,7 @@ func (c *changer) authorizeUnannotate(req *pb.Unannotate) (*tree.Node, error) {
 // being able to take over the account. A clause for ApplyRole does not suffice, because trees that predate
 // grants have such clauses on the root.
 func (c *changer) operationToAnnotate(p path.Path, tag string) command.Operation {
-	if tag != tagRole || !canHoldRoles(p) || permission.Grants.Empty(c.tx) {
+	if tag != tagRole || !canHoldRoles(p) || grants.Grants.Empty(c.tx) {
 		return command.Admin
 	}
 	who := c.caller()

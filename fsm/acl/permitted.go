@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 )
 
@@ -38,7 +38,7 @@ func (s operationSet) names() (names []string) {
 // and auditors.
 func (s *subject) decide(o command.Operation, p path.Path, rights *policy.Rights) (allowed, visible bool) {
 	visible = s.closure.May(command.View, rights)
-	if s.clausesOnly || permission.None(s.r) {
+	if s.clausesOnly || grants.None(s.r) {
 		return visible && s.closure.May(o, rights), visible
 	}
 	permitted := s.permittedOf(setOf(command.View)|setOf(o), p, rights)
@@ -98,18 +98,18 @@ func (s *subject) holds(role path.Path) bool {
 
 // grantedOn returns the operations that are granted to the subject on a path or its ancestors.
 func (s *subject) grantedOn(p path.Path) (granted operationSet) {
-	s.eachRule(permission.Grants, p, func(rule *permission.Rule) { granted |= operationsOf(rule, max(s.now, s.grantsAt)) })
+	s.eachRule(grants.Grants, p, func(rule *grants.Rule) { granted |= operationsOf(rule, max(s.now, s.grantsAt)) })
 	return granted
 }
 
 // deniedOn returns the operations that are denied to the subject on a path or its ancestors.
 func (s *subject) deniedOn(p path.Path) (denied operationSet) {
-	s.eachRule(permission.Denials, p, func(rule *permission.Rule) { denied |= operationsOf(rule, s.now) })
+	s.eachRule(grants.Denials, p, func(rule *grants.Rule) { denied |= operationsOf(rule, s.now) })
 	return denied
 }
 
 // operationsOf returns the operations of a grant or denial that have not expired.
-func operationsOf(rule *permission.Rule, now int64) (set operationSet) {
+func operationsOf(rule *grants.Rule, now int64) (set operationSet) {
 	for _, entry := range rule.Entries {
 		if entry.HoldsAt(now) {
 			set |= setOf(entry.Operation)
@@ -120,7 +120,7 @@ func operationsOf(rule *permission.Rule, now int64) (set operationSet) {
 
 // eachRule visits the table's rules (grants or denials) that apply to the subject on a path and its
 // ancestors, from the root down.
-func (s *subject) eachRule(t *permission.Table, p path.Path, visit func(*permission.Rule)) {
+func (s *subject) eachRule(t *grants.Table, p path.Path, visit func(*grants.Rule)) {
 	if t.Empty(s.r) {
 		return
 	}
@@ -146,24 +146,24 @@ func (s *subject) eachRule(t *permission.Table, p path.Path, visit func(*permiss
 }
 
 // self returns the subject's own node. The id (NodeID) is 0 if the subject is not in the tree.
-func (s *subject) self() permission.Node {
+func (s *subject) self() grants.Node {
 	if s.node.Path == "" && s.principal != "" {
-		s.node = permission.Node(tree.RefTo(s.r, s.principal))
+		s.node = grants.Node(tree.RefTo(s.r, s.principal))
 	}
 	return s.node
 }
 
 // groups returns the groups through which the subject can receive grants: everyone, and each of its roles
 // that exists.
-func (s *subject) groups() []permission.Node {
+func (s *subject) groups() []grants.Node {
 	if s.groupNodes != nil {
 		return s.groupNodes
 	}
 	roles := s.closure.Roles()
-	s.groupNodes = append(make([]permission.Node, 0, 1+len(roles)), permission.Everyone)
+	s.groupNodes = append(make([]grants.Node, 0, 1+len(roles)), grants.Everyone)
 	for _, role := range roles {
 		if n := tree.Find(s.r, path.Path(role)); n != nil {
-			s.groupNodes = append(s.groupNodes, permission.Node{Path: n.Path, NodeID: n.NodeID})
+			s.groupNodes = append(s.groupNodes, grants.Node{Path: n.Path, NodeID: n.NodeID})
 		}
 	}
 	return s.groupNodes
@@ -171,7 +171,7 @@ func (s *subject) groups() []permission.Node {
 
 // grantSubjects returns the nodes through which s can receive grants: its groups, followed by its own node if
 // it has one.
-func (s *subject) grantSubjects() []permission.Node {
+func (s *subject) grantSubjects() []grants.Node {
 	if s.self().NodeID == 0 {
 		return s.groups()
 	}

@@ -11,7 +11,7 @@ import (
 	"acquired/fsm/core/worklimit"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -114,7 +114,7 @@ func isBlockedGrant(v *command.ReadView, tx *command.Tx, grant *pb.GrantPermissi
 	caller, c := callerOf(v), &changer{tx: tx}
 	for _, name := range grant.To {
 		to, err := caller.findSubject(name)
-		if err != nil || to != permission.Everyone && tree.Find(tx, to.Path) == nil { // another change creates or removes it
+		if err != nil || to != grants.Everyone && tree.Find(tx, to.Path) == nil { // another change creates or removes it
 			continue
 		}
 		who := c.subjectFor(to)

@@ -10,7 +10,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 )
 
@@ -54,7 +54,7 @@ func newPrincipalSearch(r kv.Reader, now int64, p path.Path, below bool, operati
 			}
 		}
 	}
-	if permission.ApplyTo(r, p) {
+	if grants.ApplyTo(r, p) {
 		s.fullCheck = &fullCheck{path: p, rights: rights, operations: operations}
 		if below {
 			s.fullCheck.path = anyChild(p)
@@ -70,7 +70,7 @@ func (s *principalSearch) matches(n *tree.Node) bool {
 	if !identity.IsPrincipal(n) {
 		return false
 	}
-	if s.excludeDenied && permission.Denials.Names(s.r, n.NodeID) {
+	if s.excludeDenied && grants.Denials.Names(s.r, n.NodeID) {
 		return false
 	}
 	if s.fullCheck != nil {
@@ -136,7 +136,7 @@ func (s *principalSearch) grantees() iter.Seq[*tree.Node] {
 			return
 		}
 		for _, o := range slices.Backward(s.fullCheck.operations) {
-			for grant := range permission.Grants.Above(s.r, s.fullCheck.path) {
+			for grant := range grants.Grants.Above(s.r, s.fullCheck.path) {
 				if !grant.Has(s.now, o) {
 					continue
 				}
@@ -152,8 +152,8 @@ func (s *principalSearch) grantees() iter.Seq[*tree.Node] {
 
 // expandSubject yields the principals that the subject of a grant stands for: everyone, the holders of a
 // role, or one principal. It may also yield directories and duplicates.
-func (s *principalSearch) expandSubject(to permission.Node) iter.Seq[*tree.Node] {
-	if to == permission.Everyone {
+func (s *principalSearch) expandSubject(to grants.Node) iter.Seq[*tree.Node] {
+	if to == grants.Everyone {
 		return s.everybody()
 	}
 	n := tree.Ref(to).Find(s.r)

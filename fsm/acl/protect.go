@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/proto/fault"
 )
 
@@ -109,5 +109,5 @@ func (s *subject) rulesAllowReading(p path.Path) bool {
 
 // hasDenialAt reports whether the path itself has a denial of the operation for the subject.
 func (s *subject) hasDenialAt(o command.Operation, p path.Path) bool {
-	return permission.Denials.MarkAt(s.r, p) != nil && permission.Denials.Find(s.r, p, s.self()).Has(s.now, o)
+	return grants.Denials.MarkAt(s.r, p) != nil && grants.Denials.Find(s.r, p, s.self()).Has(s.now, o)
 }

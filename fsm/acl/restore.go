@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 )
 
 // This file compares the grants and denials of a backup (r.Backup, "saved") with those of the running cluster
@@ -24,8 +24,8 @@ var (
 // operator. As with clauses and roles, it does not correct them, because restoring a backup is how a mistaken
 // change is undone.
 func OnRestore(tx *command.Tx, r *command.Restore) {
-	for saved := range permission.Grants.All(r.Backup) {
-		current := counterpart(permission.Grants, r.Cluster, &saved, func(n permission.Node) *tree.Node {
+	for saved := range grants.Grants.All(r.Backup) {
+		current := counterpart(grants.Grants, r.Cluster, &saved, func(n grants.Node) *tree.Node {
 			if found := nodeOf(r.Backup, n); found != nil {
 				return tree.Counterpart(r, found)
 			}
@@ -33,7 +33,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 		})
 		// A saved entry gives more access if it is unexpired, and the cluster's entry is missing or expires
 		// earlier.
-		givesMore := func(entry permission.Entry) bool {
+		givesMore := func(entry grants.Entry) bool {
 			currentEntry, has := current.Entry(entry.Operation, tx.Time)
 			return entry.HoldsAt(tx.Time) && (!has || currentEntry.End != 0 && entry.HoldsAt(currentEntry.End))
 		}
@@ -41,19 +41,19 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 			r.Report.CameBack.Add(grantKind)
 		}
 	}
-	inBackup := func(n permission.Node) *tree.Node {
+	inBackup := func(n grants.Node) *tree.Node {
 		for _, p := range tree.Ref(n).Paths(r.Cluster) { // it may have been renamed since
-			if found := nodeOf(r.Backup, permission.Node{Path: p, NodeID: n.NodeID}); found != nil && r.Knew(found.Created) {
+			if found := nodeOf(r.Backup, grants.Node{Path: p, NodeID: n.NodeID}); found != nil && r.Knew(found.Created) {
 				return found
 			}
 		}
 		return nil
 	}
-	for current := range permission.Denials.All(r.Cluster) {
+	for current := range grants.Denials.All(r.Cluster) {
 		if inBackup(current.At) == nil || inBackup(current.Subject) == nil {
 			continue
 		}
-		saved := counterpart(permission.Denials, r.Backup, &current, inBackup)
+		saved := counterpart(grants.Denials, r.Backup, &current, inBackup)
 		if operationsOf(&current, tx.Time)&^operationsOf(saved, tx.Time) != 0 {
 			r.Report.CameBack.Add(denialKind)
 		}
@@ -62,19 +62,19 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 
 // counterpart looks up a grant or denial in another state, and returns an empty rule if that state has none. find
 // maps the rule's path and subject to the nodes of the other state.
-func counterpart(t *permission.Table, other kv.Reader, rule *permission.Rule, find func(permission.Node) *tree.Node) *permission.Rule {
+func counterpart(t *grants.Table, other kv.Reader, rule *grants.Rule, find func(grants.Node) *tree.Node) *grants.Rule {
 	at := find(rule.At)
-	if at == nil || rule.Subject != permission.Everyone && find(rule.Subject) == nil {
-		return new(permission.Rule)
+	if at == nil || rule.Subject != grants.Everyone && find(rule.Subject) == nil {
+		return new(grants.Rule)
 	}
 	if found := t.Find(other, at.Path, rule.Subject); found != nil {
 		return found
 	}
-	return new(permission.Rule)
+	return new(grants.Rule)
 }
 
 // nodeOf is tree.Ref.Find, but also finds the root.
-func nodeOf(r kv.Reader, n permission.Node) *tree.Node {
+func nodeOf(r kv.Reader, n grants.Node) *tree.Node {
 	if n.NodeID == 0 {
 		return tree.Find(r, n.Path)
 	}

@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 )
 
 // This file predicts how long a caller's access will last, from the start and expiry times that are already
@@ -29,7 +29,7 @@ func AllowedUntil(r kv.Reader, caller *command.Caller, p path.Path, operations [
 	// The caller could gain a role later, and with it that role's grants. So include the expiry of the grants
 	// to all roles, not only to those that it holds now.
 	times = append(times, grantEnds(r, caller, now, p)...)
-	for grant := range permission.Grants.GroupsAbove(r, p) {
+	for grant := range grants.Grants.GroupsAbove(r, p) {
 		for _, entry := range grant.Entries {
 			times = append(times, entry.End)
 		}

@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 )
 
 // This file warns of the surprising effects of a changed clause or annotation. For example, a principal must
@@ -50,7 +50,7 @@ func (c *changer) warnOfClause(p path.Path, before []tree.Clause, unique uint64)
 
 // isGrantedToGroup reports whether a grant to a role or to everyone covers an operation on a path.
 func (c *changer) isGrantedToGroup(o command.Operation, p path.Path) bool {
-	for grant := range permission.Grants.GroupsAbove(c.tx, p) {
+	for grant := range grants.Grants.GroupsAbove(c.tx, p) {
 		if grant.Has(c.tx.Time, o) {
 			return true
 		}
@@ -191,7 +191,7 @@ func (c *changer) warnOfTag(tag string) {
 // warnOfHolder warns if a role is applied outside /user and /workload, where it has no effect. This is not an
 // error, because exports from earlier releases and from Access Manager contain such roles.
 func (c *changer) warnOfHolder(p path.Path) {
-	if c.tx.Format >= permission.Format && !canHoldRoles(p) {
+	if c.tx.Format >= grants.Format && !canHoldRoles(p) {
 		c.warn(fmt.Sprintf("nobody holds a role that is applied to %s: give access with `acquired permission grant`", p))
 	}
 }

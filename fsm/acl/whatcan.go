@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -52,7 +52,7 @@ func answerWhatCan(v *command.ReadView, req *pb.WhatCanRequest) (*pb.WhatCanResp
 // search returns one page of allowed paths, and one extra path if there is another page.
 func (q *question) search(v *command.ReadView, o command.Operation, page *pathPage, roles func() []path.Path) []path.Path {
 	found := q.searchClauses(v, o, page, roles)
-	if permission.Grants.Empty(v) || q.about.isAuditor() || tree.Find(v, page.under) == nil {
+	if grants.Grants.Empty(v) || q.about.isAuditor() || tree.Find(v, page.under) == nil {
 		return found
 	}
 	granted := grantedSearch{question: q, operation: o, page: page, found: found}
@@ -97,10 +97,10 @@ func (q *question) searchClauses(v *command.ReadView, o command.Operation, page 
 	// and denials. If a denial or the caller's grants could change a result, each path is checked again in
 	// full.
 	simplified, needsRecheck := *q, false
-	if !permission.None(v) && !q.about.isAuditor() {
+	if !grants.None(v) && !q.about.isAuditor() {
 		simplified.about.clausesOnly = true
-		needsRecheck = q.about.isNamedBy(permission.Denials) ||
-			q.asker != nil && !q.asker.isAuditor() && (q.asker.isNamedBy(permission.Denials) || q.asker.isNamedBy(permission.Grants))
+		needsRecheck = q.about.isNamedBy(grants.Denials) ||
+			q.asker != nil && !q.asker.isAuditor() && (q.asker.isNamedBy(grants.Denials) || q.asker.isNamedBy(grants.Grants))
 	}
 	if needsRecheck {
 		simplified.asker = nil
@@ -128,8 +128,8 @@ func (q *question) searchClauses(v *command.ReadView, o command.Operation, page 
 }
 
 // isNamedBy reports whether a table has any rule that applies to the subject.
-func (s *subject) isNamedBy(t *permission.Table) bool {
-	return slices.ContainsFunc(s.grantSubjects(), func(to permission.Node) bool { return t.Names(s.r, to.NodeID) })
+func (s *subject) isNamedBy(t *grants.Table) bool {
+	return slices.ContainsFunc(s.grantSubjects(), func(to grants.Node) bool { return t.Names(s.r, to.NodeID) })
 }
 
 // refusedBelow reports whether q.check is certain to refuse the operation everywhere below a path.
@@ -170,16 +170,16 @@ func (s *subject) refusedBelow(p path.Path, operations ...command.Operation) boo
 
 // mayBeGrantedBelow reports whether a grant could give the subject an operation below a path.
 func (s *subject) mayBeGrantedBelow(o command.Operation, p path.Path) bool {
-	if s.clausesOnly || permission.Grants.Empty(s.r) || !s.meetsStrictClauses(o, anyChild(p)) {
+	if s.clausesOnly || grants.Grants.Empty(s.r) || !s.meetsStrictClauses(o, anyChild(p)) {
 		return false
 	}
 	if s.grantedOn(p).has(o) {
 		return true
 	}
-	start, end := permission.RangeBelow(p)
+	start, end := grants.RangeBelow(p)
 	for _, to := range s.grantSubjects() {
 		// Grants are sorted by path, so only the first needs to be examined.
-		for grant := range permission.Grants.NamingFrom(s.r, to.NodeID, permission.Key(start)) {
+		for grant := range grants.Grants.NamingFrom(s.r, to.NodeID, grants.Key(start)) {
 			if grant.At.Path < end {
 				return true
 			}

@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 )
 
 // grantedSearch is the second step of WhatCan. It merges the paths that are allowed through grants into the
@@ -27,18 +27,18 @@ func (g *grantedSearch) run() {
 		g.walk(under)
 		return
 	}
-	start, end := permission.RangeBelow(under)
+	start, end := grants.RangeBelow(under)
 	start = max(start, g.page.after)
 	for _, to := range g.about.grantSubjects() {
 		// A granted path can sort before the cursor while some of its descendants sort after it. Such a path
 		// is a string prefix of the cursor, so try every prefix.
 		for length := len(under) + 1; length < len(g.page.after); length++ {
 			top := g.page.after[:length]
-			if under.Covers(top) && permission.Grants.MarkAt(r, top) != nil && g.isRelevant(permission.Grants.Find(r, top, to)) {
+			if under.Covers(top) && grants.Grants.MarkAt(r, top) != nil && g.isRelevant(grants.Grants.Find(r, top, to)) {
 				g.walk(top)
 			}
 		}
-		for grant := range permission.Grants.NamingFrom(r, to.NodeID, permission.Key(start)) {
+		for grant := range grants.Grants.NamingFrom(r, to.NodeID, grants.Key(start)) {
 			if grant.At.Path >= end || g.isPastPage(grant.At.Path) {
 				break
 			}
@@ -51,7 +51,7 @@ func (g *grantedSearch) run() {
 
 // isRelevant reports whether a grant gives View or the requested operation. Either could be the only
 // permission that the subject otherwise lacks.
-func (g *grantedSearch) isRelevant(grant *permission.Rule) bool {
+func (g *grantedSearch) isRelevant(grant *grants.Rule) bool {
 	return grant.Has(g.about.now, command.View, g.operation)
 }
 

@@ -2,8 +2,8 @@ package billing
 
 import (
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/money"
@@ -116,7 +116,7 @@ func (p *Paid) Bill(tx *command.Tx) error { return p.internal().Bill(tx) }
 
 func (p *Paid) internal() *meter.Paid {
 	paid := &meter.Paid{
-		Project: p.Project, Resource: p.Resource, Plan: plan.ID(p.Plan), Corrections: p.Corrections.prices,
+		Project: p.Project, Resource: p.Resource, Plan: priceplan.ID(p.Plan), Corrections: p.Corrections.prices,
 		Source: p.Source, ID: p.ID, Instance: p.Instance, Space: p.Space, Consumer: p.Consumer,
 		Start: p.Start, End: p.End, Measures: internalMeasures(p.Measures), Person: p.Person,
 	}

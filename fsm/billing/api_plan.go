@@ -4,7 +4,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/billing/internal/admin"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/money"
 	"acquired/fsm/core/path"
@@ -21,10 +21,10 @@ type PlanID struct {
 }
 
 // Fields implements [kv.Layout].
-func (id *PlanID) Fields(f kv.Fields) kv.Fields { return (*plan.ID)(id).Fields(f) }
+func (id *PlanID) Fields(f kv.Fields) kv.Fields { return (*priceplan.ID)(id).Fields(f) }
 
 // AppendKey implements kv.Key.
-func (id PlanID) AppendKey(b []byte) []byte { return plan.ID(id).AppendKey(b) }
+func (id PlanID) AppendKey(b []byte) []byte { return priceplan.ID(id).AppendKey(b) }
 
 // Plan is a version of a plan as other domains see it: they can price usage, but not read its metrics.
 type Plan struct {
@@ -34,19 +34,19 @@ type Plan struct {
 	// FailWithoutPrice says that usage is not counted if the payer's asset has no price.
 	FailWithoutPrice bool
 
-	version plan.Version
+	version priceplan.Version
 }
 
-func newPlan(version *plan.Version) *Plan {
+func newPlan(version *priceplan.Version) *Plan {
 	return &Plan{ID: PlanID(version.ID), From: version.From, FailWithoutPrice: version.FailWithoutPrice, version: *version}
 }
 
 // Find returns the version, which must exist.
-func (id PlanID) Find(r kv.Reader) *Plan { return newPlan(plan.VersionByID(r, plan.ID(id))) }
+func (id PlanID) Find(r kv.Reader) *Plan { return newPlan(priceplan.VersionByID(r, priceplan.ID(id))) }
 
 // FindPlan returns the version of a plan that applies to usage which ends at a time.
 func FindPlan(r kv.Reader, resource path.Path, name string, at int64) (*Plan, error) {
-	version, err := plan.FindVersion(r, resource, name, at)
+	version, err := priceplan.FindVersion(r, resource, name, at)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (p *Plan) HasPrice(asset string) bool { return p.version.HasPrice(asset) }
 // Cost returns what the sums of one record cost, in 10^-9 of the minor unit of the asset. Maxima and
 // gauges are left out, because their cost depends on other records.
 func (p *Plan) Cost(asset string, measures []Measure, to Rounding) (money.Amount, error) {
-	return p.version.Cost(asset, internalMeasures(measures), plan.Rounding(to))
+	return p.version.Cost(asset, internalMeasures(measures), priceplan.Rounding(to))
 }
 
 // ForClass returns the plan with the prices that a class of customer pays.
@@ -77,7 +77,7 @@ func (p *Plan) ForClass(class string) *Plan {
 
 // Corrections are the prices that an administrator had corrected when a job or a prepaid term was bought, and which
 // that purchase keeps. The zero value has none.
-type Corrections struct{ prices plan.Corrections }
+type Corrections struct{ prices priceplan.Corrections }
 
 // Fields implements [kv.Layout].
 func (c *Corrections) Fields(f kv.Fields) kv.Fields { return c.prices.Fields(f) }
@@ -87,7 +87,7 @@ func (c Corrections) IsZero() bool { return len(c.prices) == 0 }
 
 // CorrectionsAt returns the corrected prices that a class of customer pays now.
 func (p *Plan) CorrectionsAt(r kv.Reader, asset, class string, now int64) Corrections {
-	return Corrections{p.version.CorrectionsAt(r, plan.Tariff{Asset: asset, Class: class}, now)}
+	return Corrections{p.version.CorrectionsAt(r, priceplan.Tariff{Asset: asset, Class: class}, now)}
 }
 
 // Corrected returns the plan with corrected prices.
@@ -110,10 +110,10 @@ type Measure struct {
 	Quantity *big.Int
 }
 
-func internalMeasures(measures []Measure) []plan.Measure {
-	converted := make([]plan.Measure, len(measures))
+func internalMeasures(measures []Measure) []priceplan.Measure {
+	converted := make([]priceplan.Measure, len(measures))
 	for i, measure := range measures {
-		converted[i] = plan.Measure(measure)
+		converted[i] = priceplan.Measure(measure)
 	}
 	return converted
 }
@@ -123,7 +123,7 @@ type Rounding bool
 
 const (
 	// Down rounds towards negative infinity.
-	Down = Rounding(plan.Down)
+	Down = Rounding(priceplan.Down)
 	// Up rounds towards positive infinity.
-	Up = Rounding(plan.Up)
+	Up = Rounding(priceplan.Up)
 )

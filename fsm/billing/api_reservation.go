@@ -5,7 +5,7 @@ import (
 
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -41,7 +41,7 @@ func (p *Purchase) internal() *funds.Purchase { return (*funds.Purchase)(p) }
 func (p *Purchase) Admit(tx *command.Tx, f *Funds, cost money.Amount) error {
 	from := *f.internal()
 	from.Payee = ""
-	amount := money.FromBig(funds.PartsToMinorUnits(cost.Big(), plan.Up))
+	amount := money.FromBig(funds.PartsToMinorUnits(cost.Big(), priceplan.Up))
 	return p.internal().Admit(tx, &from, from.Asset, cost, amount)
 }
 

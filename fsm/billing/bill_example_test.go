@@ -8,7 +8,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 )
@@ -41,7 +41,7 @@ func (e *estate) wantItems(want string) {
 	var shown []string
 	e.View(func(v *command.ReadView) {
 		for row := range bill.Table.All(v) {
-			b := item.Load(v, &row, plan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time)
+			b := item.Load(v, &row, priceplan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time)
 			for _, it := range b.Items {
 				if it.Cost.Sign() != 0 || it.Covered().Sign() != 0 {
 					day := strings.TrimPrefix(schema.DayName(it.Time.Last), "2026-")

@@ -12,7 +12,7 @@ import (
 	"acquired/fsm/billing"
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv/kvtest"
@@ -47,7 +47,7 @@ var plantDailyError = command.Define(&billing.Commands, "usage.plant_daily_error
 	func(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, error) {
 		r := slices.Collect(bill.Records.All(tx))[0]
 		s := bill.AllSeries.Ref(tx, r.Series)
-		version := &plan.VersionsOf(tx, s.Resource, s.Plan)[0]
+		version := &priceplan.VersionsOf(tx, s.Resource, s.Plan)[0]
 		var sums daily.Writer
 		sums.Subtract(tx, s, version, &r)
 		switch req.Instance {
@@ -79,7 +79,7 @@ func (e *estate) dailySums() map[personDay]recordsAndQuantity {
 					who = fmt.Sprint(row.Key.Person)
 				}
 				for day, sum := range row.Days() {
-					key := personDay{string(p), who, schema.DayName(day), row.Key.Late != 0, plan.IsUncharged(row.Key.Plan), row.Key.Paid}
+					key := personDay{string(p), who, schema.DayName(day), row.Key.Late != 0, priceplan.IsUncharged(row.Key.Plan), row.Key.Paid}
 					sums[key] = recordsAndQuantity{sums[key].Records + int(sum.Records), sums[key].Quantity + int(sum.Quantities[0].Int64())}
 				}
 			}

@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/slurm"
 	"acquired/fsm/core/calendar"
@@ -20,11 +20,11 @@ import (
 // tables that the log leaves out.
 
 // A plan version is named after its start time, because inserting a version changes the positions of the later ones.
-var _ = facts.Watch(plan.Table, func(r kv.Reader, version *plan.Version, s *facts.Set) {
+var _ = facts.Watch(priceplan.Table, func(r kv.Reader, version *priceplan.Version, s *facts.Set) {
 	o := s.Add(facts.WithID(version.ID.Resource), "plan", startingAt(version.ID.Name, version.From))
 	addPlanFacts(version, o)
-	earlierID := plan.ID{Resource: version.ID.Resource, Name: version.ID.Name, Version: version.ID.Version - 1}
-	if earlier := plan.Table.Ref(r, earlierID); earlier != nil {
+	earlierID := priceplan.ID{Resource: version.ID.Resource, Name: version.ID.Name, Version: version.ID.Version - 1}
+	if earlier := priceplan.Table.Ref(r, earlierID); earlier != nil {
 		addPlanFacts(earlier, o.Replaces())
 	}
 }).Omit(facts.Derived, "ID.Version", "Number", "Metrics.Revision", "Metrics.Since", "Revenue.Scale")
@@ -36,11 +36,11 @@ func startingAt(name string, from int64) string {
 	return strings.TrimPrefix(name+" from "+calendar.Format(from), " ")
 }
 
-func addPlanFacts(version *plan.Version, o *facts.Object) {
+func addPlanFacts(version *priceplan.Version, o *facts.Object) {
 	for i := range version.Metrics {
 		m := &version.Metrics[i]
 		addPrices(o, m.Name, m.Prices)
-		o.Text("function of "+m.Name, plan.FunctionNames[m.Function]).Text("unit of "+m.Name, m.Unit)
+		o.Text("function of "+m.Name, priceplan.FunctionNames[m.Function]).Text("unit of "+m.Name, m.Unit)
 		if per := m.Per / m.FactorScale(); per != 1 {
 			o.Number("per of "+m.Name, per)
 		}
@@ -55,30 +55,30 @@ func addPlanFacts(version *plan.Version, o *facts.Object) {
 	o.Flag("fail_without_price", version.FailWithoutPrice).Number("digits", uint64(version.Digits))
 }
 
-func addPrices(o *facts.Object, metric string, prices []plan.Price) {
+func addPrices(o *facts.Object, metric string, prices []priceplan.Price) {
 	for _, p := range prices {
 		name := "price of " + metric + " in " + p.Asset
 		if p.Class != "" {
 			name += " for class " + p.Class
 		}
-		o.Text(name, schema.TrimZeros(p.Amount.Format(plan.PriceScale)))
+		o.Text(name, schema.TrimZeros(p.Amount.Format(priceplan.PriceScale)))
 	}
 }
 
-var _ = facts.Watch(plan.CorrectedPrices, func(r kv.Reader, p *plan.CorrectedPrice, s *facts.Set) {
+var _ = facts.Watch(priceplan.CorrectedPrices, func(r kv.Reader, p *priceplan.CorrectedPrice, s *facts.Set) {
 	addCorrectedPriceFacts(p, s, p.Key.PlanPrices(r))
 })
 
 // A correction that continues in the background is recorded when it starts.
-var _ = facts.Watch(bill.PendingPrices, func(r kv.Reader, p *plan.CorrectedPrice, s *facts.Set) {
-	if earlier := plan.CorrectedPrices.Ref(r, p.Key); earlier != nil {
+var _ = facts.Watch(bill.PendingPrices, func(r kv.Reader, p *priceplan.CorrectedPrice, s *facts.Set) {
+	if earlier := priceplan.CorrectedPrices.Ref(r, p.Key); earlier != nil {
 		addCorrectedPriceFacts(p, s, earlier.Prices)
 		return
 	}
 	addCorrectedPriceFacts(p, s, p.Key.PlanPrices(r))
 })
 
-func addCorrectedPriceFacts(p *plan.CorrectedPrice, s *facts.Set, earlier []plan.Price) {
+func addCorrectedPriceFacts(p *priceplan.CorrectedPrice, s *facts.Set, earlier []priceplan.Price) {
 	revision := p.Key.Revision
 	name := p.Key.Metric + " in " + schema.MonthName(p.Key.Month) +
 		" in plan " + revision.Name + " revision " + strconv.FormatUint(uint64(revision.Version), 10)

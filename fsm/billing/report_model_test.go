@@ -14,7 +14,7 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/billing"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
@@ -54,7 +54,7 @@ func (run *modelRun) rowOf(req *pb.UsageReportRequest) string {
 	}
 	name := "basic"
 	if run.isHistory {
-		name += plan.UnchargedSuffix
+		name += priceplan.UnchargedSuffix
 	}
 	values := []string{schema.MonthName(billed), time.Unix(0, day).UTC().Format(time.DateOnly), run.project, name, run.sent.Space, run.sent.Consumer, run.sent.Instance}
 	for i, column := range modelColumns {

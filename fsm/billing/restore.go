@@ -1,8 +1,8 @@
 package billing
 
 import (
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/report"
 	"acquired/fsm/billing/internal/slurm"
 	"acquired/fsm/core/calendar"
@@ -29,21 +29,21 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 	if r.Record.Rebuild {
 		skipped := spareVersions + uint32((r.Record.Time-r.Record.BackupTime)/(60*calendar.Second))
 		sinceOrigin := spareVersions + uint32(r.Age/(60*calendar.Second))
-		for version := range plan.Table.All(r.Backup) {
+		for version := range priceplan.Table.All(r.Backup) {
 			if version.ID.Version == 1 {
-				saved := plan.VersionsOf(r.Backup, version.ID.Resource, version.ID.Name).HighestNumber(r.Backup, version.ID)
+				saved := priceplan.VersionsOf(r.Backup, version.ID.Resource, version.ID.Name).HighestNumber(r.Backup, version.ID)
 				retireUpTo(tx, version.ID, max(sinceOrigin, saved+skipped))
 			}
 		}
 	}
 	// Keep the numbers that the cluster has used, for the resources that were created in the history that the cluster
 	// shares with the backup.
-	for version := range plan.Table.All(r.Cluster) {
+	for version := range priceplan.Table.All(r.Cluster) {
 		if r.Knew(tree.IndexOfBirth(version.ID.Resource)) {
 			retireUpTo(tx, version.ID, version.VersionNumber())
 		}
 	}
-	for highest := range plan.RetiredNumbers.All(r.Cluster) {
+	for highest := range priceplan.RetiredNumbers.All(r.Cluster) {
 		if r.Knew(tree.IndexOfBirth(highest.Resource)) {
 			retireUpTo(tx, highest, highest.Version)
 		}
@@ -51,10 +51,10 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 }
 
 // retireUpTo makes sure that the next version of a plan gets a number above highest.
-func retireUpTo(tx *command.Tx, planID plan.ID, highest uint32) {
-	if highest > plan.VersionsOf(tx, planID.Resource, planID.Name).HighestNumber(tx, planID) {
+func retireUpTo(tx *command.Tx, planID priceplan.ID, highest uint32) {
+	if highest > priceplan.VersionsOf(tx, planID.Resource, planID.Name).HighestNumber(tx, planID) {
 		planID.Version = highest
-		plan.RetiredNumbers.Put(tx.Tx, planID)
+		priceplan.RetiredNumbers.Put(tx.Tx, planID)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -22,19 +22,19 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	t.Parallel()
 	id, of := command.ID{Index: 1, Counter: 2}, schema.ProjectPlanKey{Project: 3, Resource: 4, Plan: "p"}
 	key, one, at := bill.SeenKey{Resource: 5, Hash: [16]byte{1, 15: 2}}, bill.SeriesID{3, 15: 4}, schema.Paths{ProjectPath: "/project/p", ResourcePath: "/resource/r"}
-	checkBytes(t, "plan", (*plan.Version).Fields, plan.Version{
-		ID: plan.ID{Resource: 1, Name: "a", Version: 2}, From: 3, FailWithoutPrice: true, Digits: 4,
-		Metrics: []plan.Metric{{
+	checkBytes(t, "plan", (*priceplan.Version).Fields, priceplan.Version{
+		ID: priceplan.ID{Resource: 1, Name: "a", Version: 2}, From: 3, FailWithoutPrice: true, Digits: 4,
+		Metrics: []priceplan.Metric{{
 			Name:     "m",
 			Unit:     "u",
-			Function: plan.Gauge,
-			Terms:    []plan.Term{{Factor: -5, Measures: []string{"x", "y"}}, {Factor: 1}},
+			Function: priceplan.Gauge,
+			Terms:    []priceplan.Term{{Factor: -5, Measures: []string{"x", "y"}}, {Factor: 1}},
 			Per:      6,
-			Prices:   []plan.Price{{Tariff: plan.Tariff{Asset: "USD"}, Amount: money.Amount{Hi: 7, Lo: 8}}},
+			Prices:   []priceplan.Price{{Tariff: priceplan.Tariff{Asset: "USD"}, Amount: money.Amount{Hi: 7, Lo: 8}}},
 			Revision: 9,
 			Since:    10,
 		}},
-		Revenue: []plan.Revenue{{Asset: "USD", Scale: 2, To: project.Paying{ID: id, Path: "/account/a"}}},
+		Revenue: []priceplan.Revenue{{Asset: "USD", Scale: 2, To: project.Paying{ID: id, Path: "/account/a"}}},
 	}, "0101610206010401016d0175020209020178017902000601035553440708091401035553440201020a2f6163636f756e742f61")
 	checkBytes(t, "record", (*bill.Record).Fields, bill.Record{
 		Key: bill.RecordKey{End: 100, ID: id}, Seen: key, ContentHash: 6, Source: "s",

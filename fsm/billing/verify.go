@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -35,7 +35,7 @@ const maxFindings = 100
 type verifier struct {
 	v      *command.ReadView
 	res    *pb.VerifyUsageResponse
-	plans  map[schema.ProjectPlanKey]plan.Versions
+	plans  map[schema.ProjectPlanKey]priceplan.Versions
 	totals map[bill.TotalKey]*big.Int
 	points map[bill.PointKey]*big.Int
 	lines  map[bill.LineKey]*big.Int
@@ -60,7 +60,7 @@ func (f *verifier) addFinding(format string, args ...any) {
 func verify(v *command.ReadView, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageResponse, error) {
 	f := &verifier{
 		v: v, res: &pb.VerifyUsageResponse{Index: v.Index},
-		plans:     make(map[schema.ProjectPlanKey]plan.Versions),
+		plans:     make(map[schema.ProjectPlanKey]priceplan.Versions),
 		totals:    make(map[bill.TotalKey]*big.Int),
 		points:    make(map[bill.PointKey]*big.Int),
 		lines:     make(map[bill.LineKey]*big.Int),
@@ -89,11 +89,11 @@ func verify(v *command.ReadView, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageRespo
 	return f.res, nil
 }
 
-func (f *verifier) versions(resource uint64, planName string) plan.Versions {
+func (f *verifier) versions(resource uint64, planName string) priceplan.Versions {
 	key := schema.ProjectPlanKey{Resource: resource, Plan: planName}
 	versions, ok := f.plans[key]
 	if !ok {
-		versions = plan.VersionsOf(f.v, resource, planName)
+		versions = priceplan.VersionsOf(f.v, resource, planName)
 		f.plans[key] = versions
 	}
 	return versions
@@ -116,19 +116,19 @@ func (f *verifier) addRecord(r *bill.Record) {
 		}
 		previous := schema.ValueOrZero(f.totals, key)
 		switch {
-		case m.Function == plan.Gauge && r.SetsGauges():
+		case m.Function == priceplan.Gauge && r.SetsGauges():
 			// Of several records with the same end, the last one counts.
 			f.points[bill.PointKey{Series: s.ID, Metric: m.Name, From: r.Key.End}] = increase
-		case m.Function == plan.Interval && r.Month == 0 && !r.Paid:
+		case m.Function == priceplan.Interval && r.Month == 0 && !r.Paid:
 			f.addInterval(key, r, increase, r.Quantities[version.BeforeIndex(i)])
-		case m.Function == plan.Maximum && r.Month == 0:
+		case m.Function == priceplan.Maximum && r.Month == 0:
 			// A maximum grows only by the amount by which the record exceeds it.
 			increase = new(big.Int).Sub(increase, previous)
 			if increase.Sign() < 0 {
 				increase = new(big.Int)
 			}
 		}
-		if m.Function == plan.Gauge || m.Function == plan.Interval || bill.IsLateMax(m, r.Month) || increase.Sign() == 0 {
+		if m.Function == priceplan.Gauge || m.Function == priceplan.Interval || bill.IsLateMax(m, r.Month) || increase.Sign() == 0 {
 			continue
 		}
 		f.totals[key] = new(big.Int).Add(previous, increase)
@@ -197,7 +197,7 @@ func (f *verifier) compareLines() {
 		}
 		stored := l.At(schema.MaxTime, l.Key.MonthWindow())
 		want := schema.ValueOrZero(f.lines, l.Key)
-		if m.Function == plan.Gauge {
+		if m.Function == priceplan.Gauge {
 			w := bill.WindowOf(versions, &l.Key)
 			var rate *big.Int
 			stored = l.At(w.To, w)

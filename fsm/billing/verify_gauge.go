@@ -5,7 +5,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/tree"
@@ -28,7 +28,7 @@ type lastReport struct {
 }
 
 // noteReport remembers what a record says about its instance. Records come in the order of their ends.
-func (f *verifier) noteReport(s *bill.Series, version *plan.Version, quantities []*big.Int, at int64) {
+func (f *verifier) noteReport(s *bill.Series, version *priceplan.Version, quantities []*big.Int, at int64) {
 	if len(version.Gauges()) == 0 {
 		return
 	}
@@ -97,7 +97,7 @@ func (f *verifier) comparePoints() {
 }
 
 // sumGauges returns what the gauges of a line add up to in its window, and their level at its end.
-func (f *verifier) sumGauges(k *bill.LineKey, w plan.Window) (quantity, rate *big.Int) {
+func (f *verifier) sumGauges(k *bill.LineKey, w priceplan.Window) (quantity, rate *big.Int) {
 	quantity, rate = new(big.Int), new(big.Int)
 	for s := range bill.SeriesByProject.Scan(f.v, schema.NodeID(k.Project), nil, false) {
 		if s.PlanKey() == k.ProjectPlanKey {

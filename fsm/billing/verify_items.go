@@ -3,7 +3,7 @@ package billing
 import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 )
 
@@ -14,7 +14,7 @@ func (f *verifier) verifyItems() {
 		if !item.HasHeader(f.v, row.Key) {
 			continue
 		}
-		b := item.Load(f.v, &row, plan.VersionsOf(f.v, row.Key.Resource, row.Key.Plan), f.v.Time)
+		b := item.Load(f.v, &row, priceplan.VersionsOf(f.v, row.Key.Resource, row.Key.Plan), f.v.Time)
 		findings := b.Verify()
 		if item.HasWrongSharedTariff(f.v, row.Key) {
 			findings = append(findings, "reports use a different tariff than the bill's items")

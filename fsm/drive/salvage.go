@@ -14,7 +14,7 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -390,7 +390,7 @@ type namedSubject struct {
 
 // namedByPermissions returns the subjects of the grants and denials of an operation that apply to a path.
 func namedByPermissions(r kv.Reader, now int64, o command.Operation, p path.Path) (subjects []namedSubject) {
-	for _, t := range permission.Tables {
+	for _, t := range grants.Tables {
 		for rule := range t.Above(r, p) {
 			if rule.Has(now, o) {
 				subjects = append(subjects, namedSubject{t.Kind, rule.Subject.NodeID})

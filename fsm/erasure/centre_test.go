@@ -33,7 +33,7 @@ import (
 	"acquired/fsm/source"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	manage "acquired/fsm/userlimit"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -154,7 +154,7 @@ var uses = []struct {
 	{&erasure.Schema, "", (*centre).eraseSomebody},
 	{&tree.Schema, "annotations", (*centre).annotate},
 	{&acl.Schema, "", (*centre).setUnixName},
-	{&permission.Schema, "grants and denials", (*centre).changePermissions},
+	{&grants.Schema, "grants and denials", (*centre).changePermissions},
 	{&history.Schema, "", (*centre).grantRole},
 	{&identity.Schema, "logins to applications", (*centre).logIn},
 	{&audit.Schema, "audit lines", (*centre).beRefused},

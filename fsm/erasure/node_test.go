@@ -25,8 +25,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
 	"acquired/server/servertest"
-	"acquired/server/store/archive"
 	"acquired/server/store/engine"
+	"acquired/server/store/snapshotfile"
 )
 
 const console = "http://localhost:7404"
@@ -95,11 +95,11 @@ func (n *node) backupOf(c *centre) []byte {
 	n.check(state.Close())
 
 	at := c.Position()
-	manifest := archive.Manifest{Cluster: "centre", Node: "node1", Index: at.Index, Term: at.Term, StateFormat: at.Format, Hash: at.Hash.String(), UnixNanos: at.Time}
-	manifest.Files, err = archive.Files(dir)
+	manifest := snapshotfile.Manifest{Cluster: "centre", Node: "node1", Index: at.Index, Term: at.Term, StateFormat: at.Format, Hash: at.Hash.String(), UnixNanos: at.Time}
+	manifest.Files, err = snapshotfile.Files(dir)
 	n.check(err)
 	var backup bytes.Buffer
-	n.check(archive.Write(&backup, manifest, dir))
+	n.check(snapshotfile.Write(&backup, manifest, dir))
 	return backup.Bytes()
 }
 
@@ -177,7 +177,7 @@ func (n *node) pagesWithMarker() (found []string) {
 
 func (n *node) filesWithMarker(backup []byte) (found []string) {
 	dir := filepath.Join(n.t.TempDir(), "state")
-	manifest, err := archive.Extract(bytes.NewReader(backup), dir)
+	manifest, err := snapshotfile.Extract(bytes.NewReader(backup), dir)
 	n.check(err)
 	for _, file := range manifest.Files {
 		content, err := os.ReadFile(filepath.Join(dir, file.Name))

@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -20,12 +20,12 @@ import (
 const everyone = "everyone"
 
 // hadPermissions reports whether grants or denials applied to a path at some time of the period.
-func (q *question) hadPermissions(p path.Path) bool { return permission.ApplyTo(q.past.Ever(), p) }
+func (q *question) hadPermissions(p path.Path) bool { return grants.ApplyTo(q.past.Ever(), p) }
 
 // addGrantees adds the principals to whom the grants may have applied in the period to the candidates.
-func (q *question) addGrantees(c *candidates, grants []permission.Rule) {
-	for _, grant := range grants {
-		if grant.Subject == permission.Everyone {
+func (q *question) addGrantees(c *candidates, given []grants.Rule) {
+	for _, grant := range given {
+		if grant.Subject == grants.Everyone {
 			c.everyone = true
 		}
 		if c.everyone {
@@ -42,7 +42,7 @@ func (q *question) addGrantees(c *candidates, grants []permission.Rule) {
 }
 
 // pathsOf returns the paths that the subject of a grant had in the period.
-func (q *question) pathsOf(subject permission.Node) (paths []path.Path) {
+func (q *question) pathsOf(subject grants.Node) (paths []path.Path) {
 	for _, s := range walk(q, func(v *kv.PastView, _ int64) *tree.Node { return tree.Ref(subject).Find(v) }) {
 		if s.value != nil && !slices.Contains(paths, s.value.Path) {
 			paths = append(paths, s.value.Path)
@@ -65,16 +65,16 @@ func (c *candidates) addHolders(role path.Path) {
 
 // permissionOrigin says who last wrote a grant or denial, going back through renames and moves.
 func (q *question) permissionOrigin(v *kv.PastView, shown *pb.PermissionEntry) *pb.ChangeOrigin {
-	t, subject, at := permission.Grants, permission.Everyone, path.Path(shown.Path)
+	t, subject, at := grants.Grants, grants.Everyone, path.Path(shown.Path)
 	if shown.Denied {
-		t = permission.Denials
+		t = grants.Denials
 	}
 	if shown.To != everyone {
-		subject = permission.Node(tree.RefTo(v, path.Path(shown.To)))
+		subject = grants.Node(tree.RefTo(v, path.Path(shown.To)))
 	}
 	o, _ := command.ParseOperation(shown.Operation)
-	hasEntry := func(rule *permission.Rule) bool {
-		return rule != nil && slices.Contains(rule.Entries, permission.Entry{Operation: o, End: shown.EndUnixNanos})
+	hasEntry := func(rule *grants.Rule) bool {
+		return rule != nil && slices.Contains(rule.Entries, grants.Entry{Operation: o, End: shown.EndUnixNanos})
 	}
 	// Walk back to the change before which the entry was missing. If that change only moved the node, continue at
 	// the node's former path.

@@ -14,7 +14,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -185,7 +185,7 @@ func (r *review) places() []place {
 			all = append(all, place{p, false}, place{p, true})
 		}
 	}
-	for _, t := range permission.Tables {
+	for _, t := range grants.Tables {
 		for p := range t.PathsBelow(r.past.Ever(), r.top) {
 			all = append(all, place{p, false})
 		}
@@ -269,7 +269,7 @@ func accessOf(at rules, h holding) (a access) {
 
 // addPlace adds the rows of one place for the principals after a cursor, until the page is full.
 func (r *review) addPlace(at place, after path.Path) {
-	listed := r.listedAt(at) | r.listedForRules(permission.Denials, at)
+	listed := r.listedAt(at) | r.listedForRules(grants.Denials, at)
 	allRules := walk(r.question, func(v *kv.PastView, now int64) rules { return r.rulesAt(v, now, at, listed) })
 	candidates := r.newCandidates()
 	isProject := false
@@ -283,13 +283,13 @@ func (r *review) addPlace(at place, after path.Path) {
 		candidates.addProjectRoles(at.path)
 	}
 	// Grants only add access. So where they are the only rules of a place, it lists just their subjects.
-	grants := permission.Grants.At(candidates.ever, at.path)
+	given := grants.Grants.At(candidates.ever, at.path)
 	if listed != 0 {
-		grants = permission.Grants.Above(candidates.ever, at.path)
+		given = grants.Grants.Above(candidates.ever, at.path)
 	}
-	listed |= r.listedForRules(permission.Grants, at)
+	listed |= r.listedForRules(grants.Grants, at)
 	if listed != 0 {
-		r.addGrantees(candidates, slices.Collect(grants))
+		r.addGrantees(candidates, slices.Collect(given))
 	}
 	// If grants or denials applied, each candidate needs the full permission check. Otherwise comparing roles is
 	// enough.

@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -16,7 +16,7 @@ import (
 // of rows is about. An operationSet has one bit for each operation.
 
 // listedForRules returns the operations for which a place's own grants or denials need rows.
-func (r *review) listedForRules(t *permission.Table, at place) (listed operationSet) {
+func (r *review) listedForRules(t *grants.Table, at place) (listed operationSet) {
 	if at.children {
 		return 0
 	}

@@ -16,7 +16,7 @@ import (
 	"acquired/fsm/drive"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 	pb "acquired/proto/acquired/v1"
 )
@@ -124,7 +124,7 @@ func (w *whoCan) addPrincipals(under, after path.Path) {
 		candidates.addRequirement(s.value)
 	}
 	w.isExact = w.hadPermissions(w.path)
-	w.addGrantees(candidates, slices.Collect(permission.Grants.Above(candidates.ever, w.path)))
+	w.addGrantees(candidates, slices.Collect(grants.Grants.Above(candidates.ever, w.path)))
 	for p := range candidates.after(under, after) {
 		if w.isSafeCursor(after) && !w.page.hasRoom() {
 			w.res.Cursor = string(after)

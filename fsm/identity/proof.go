@@ -5,7 +5,7 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	permission "acquired/fsm/tree/grants"
 )
 
 // This file implements demo mode, in which some principals need no credential, and looks up the SSH keys with which

@@ -9,7 +9,7 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -125,7 +125,7 @@ func Certified(r kv.Reader, p path.Path, now int64) (l Levels) {
 // checkKeepsLevels refuses a move that would lower the levels that a node requires. It skips the descendants of
 // a renamed or moved node: they keep their parents, whose new paths do not exist yet.
 func checkKeepsLevels(tx *command.Tx, from, to path.Path) error {
-	if tx.Format < permission.Format || from.Parent() == to.Parent() || tree.Find(tx, to.Parent()) == nil {
+	if tx.Format < grants.Format || from.Parent() == to.Parent() || tree.Find(tx, to.Parent()) == nil {
 		return nil
 	}
 	own, _ := levelTable.Get(tx, nodeKey(tree.Find(tx, from).NodeID))

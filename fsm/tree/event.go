@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 )
 
 // Event records one change of the tree, for clients that watch it. It includes a copy of the rules for View
@@ -145,7 +145,7 @@ func (e *Event) setAudience(tx *command.Tx) {
 	e.Hidden = !hasClause
 	e.Denied = denied
 	// A grant only matters if it waives a default clause, or if there is no clause at all.
-	if hasDefault || (!hasClause && tx.Format >= permission.Format) {
+	if hasDefault || (!hasClause && tx.Format >= grants.Format) {
 		e.TakesGrants = true
 		e.Strict, _ = distinctSets(tx, strict)
 	}
@@ -155,10 +155,10 @@ func (e *Event) setAudience(tx *command.Tx) {
 // they exceed MaxEventRoles.
 func deniedView(tx *command.Tx, p path.Path) (denied []uint64) {
 	for above := range p.Ancestors() {
-		if mark := permission.Denials.MarkAt(tx, above); mark == nil || !mark.HadView {
+		if mark := grants.Denials.MarkAt(tx, above); mark == nil || !mark.HadView {
 			continue
 		}
-		for rule := range permission.Denials.At(tx, above) {
+		for rule := range grants.Denials.At(tx, above) {
 			if rule.Has(tx.Time, command.View) {
 				denied = append(denied, rule.Subject.NodeID)
 			}

@@ -3,7 +3,7 @@ package tree
 import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 )
 
 // Rename moves a node to an unused path. The node retains its id, annotations, grants and denials. To rename
@@ -44,5 +44,5 @@ func relocate(tx *command.Tx, n *Node, to path.Path) {
 		stored.path = to
 		clauseTable.Put(tx.Tx, stored)
 	}
-	permission.Move(tx, n.Path, to)
+	grants.Move(tx, n.Path, to)
 }

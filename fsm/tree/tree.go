@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	"acquired/fsm/tree/policy"
 	"acquired/proto/fault"
 )
@@ -314,7 +314,7 @@ func OpenAccount(tx *command.Tx, p path.Path) error {
 func CloseAccount(tx *command.Tx, p path.Path) {
 	n := Find(tx, p)
 	_, hasTexts := texts.Get(tx, p)
-	if !hasTexts && len(Clauses(tx, p)) == 0 && !permission.IsMarked(tx, p) && !HasChildren(tx, p) {
+	if !hasTexts && len(Clauses(tx, p)) == 0 && !grants.IsMarked(tx, p) && !HasChildren(tx, p) {
 		Delete(tx, p)
 		return
 	}
@@ -368,7 +368,7 @@ func Delete(tx *command.Tx, p path.Path) {
 	nodeLimit.Release(tx, nodeIDKey(n.NodeID))
 	// Record the event before deleting the node's rules, which decide who may see it.
 	recordEvent(tx, Event{What: Removed, Path: p})
-	asRemovalWork(tx, func() { permission.Forget(tx, permission.Node{Path: p, NodeID: n.NodeID}) })
+	asRemovalWork(tx, func() { grants.Forget(tx, grants.Node{Path: p, NodeID: n.NodeID}) })
 	retiredVersions.Delete(tx.Tx, nodeIDKey(n.NodeID))
 	nodes.Delete(tx.Tx, p)
 	texts.Delete(tx.Tx, p)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"acquired/server"
-	"acquired/server/store/archive"
+	"acquired/server/store/snapshotfile"
 )
 
 // TestDataIsSavedOffline saves the data directory of each release, after a shutdown and after SIGKILL.
@@ -28,7 +28,7 @@ func checkOfflineSnapshot(t *testing.T, dir string) {
 	if _, err := server.SnapshotDataDir(t.Context(), dataDir, t.TempDir(), &snapshot); err != nil {
 		t.Fatal(err)
 	}
-	got, err := archive.Inspect(&snapshot)
+	got, err := snapshotfile.Inspect(&snapshot)
 	if err != nil {
 		t.Fatal(err)
 	}

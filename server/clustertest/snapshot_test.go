@@ -19,7 +19,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/servertest"
-	"acquired/server/store/archive"
+	"acquired/server/store/snapshotfile"
 )
 
 // save takes a snapshot from the node.
@@ -69,9 +69,9 @@ func uploadSnapshot(stream pb.Cluster_RestoreSnapshotClient, snapshot []byte, fi
 	return stream.CloseAndRecv()
 }
 
-func inspect(t *testing.T, snapshot []byte) archive.Manifest {
+func inspect(t *testing.T, snapshot []byte) snapshotfile.Manifest {
 	t.Helper()
-	manifest, err := archive.Inspect(bytes.NewReader(snapshot))
+	manifest, err := snapshotfile.Inspect(bytes.NewReader(snapshot))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -294,7 +294,7 @@ func damage(t *testing.T, good []byte) map[string][]byte {
 		b[at] ^= 1
 		return b
 	}
-	changed := func(change func(dir string, m *archive.Manifest)) []byte { return rewrite(t, good, change) }
+	changed := func(change func(dir string, m *snapshotfile.Manifest)) []byte { return rewrite(t, good, change) }
 	return map[string][]byte{
 		"nothing":                    {},
 		"a flipped bit at the begin": flip(700),
@@ -304,18 +304,18 @@ func damage(t *testing.T, good []byte) map[string][]byte {
 		"the half is missing":        good[:len(good)/2],
 		"more than a snapshot":       append(bytes.Clone(good), 0),
 		"other bytes":                bytes.Repeat([]byte("x"), 1<<20),
-		"whole, of another hash": changed(func(_ string, m *archive.Manifest) {
+		"whole, of another hash": changed(func(_ string, m *snapshotfile.Manifest) {
 			m.Hash = m.Hash[32:] + m.Hash[:32]
 		}),
-		"whole, of another index": changed(func(_ string, m *archive.Manifest) { m.Index++ }),
-		"whole, with another record": changed(func(dir string, m *archive.Manifest) {
+		"whole, of another index": changed(func(_ string, m *snapshotfile.Manifest) { m.Index++ }),
+		"whole, with another record": changed(func(dir string, m *snapshotfile.Manifest) {
 			alterRecord(t, dir, "ledger/account\x00", 2)
 			var err error
-			if m.Files, err = archive.Files(dir); err != nil {
+			if m.Files, err = snapshotfile.Files(dir); err != nil {
 				t.Fatal(err)
 			}
 		}),
-		"whole, without a state": changed(func(dir string, m *archive.Manifest) {
+		"whole, without a state": changed(func(dir string, m *snapshotfile.Manifest) {
 			for _, f := range m.Files {
 				if err := os.Remove(filepath.Join(dir, f.Name)); err != nil {
 					t.Fatal(err)
@@ -327,16 +327,16 @@ func damage(t *testing.T, good []byte) map[string][]byte {
 }
 
 // rewrite makes an archive that is whole, from one that was changed.
-func rewrite(t *testing.T, snapshot []byte, change func(dir string, m *archive.Manifest)) []byte {
+func rewrite(t *testing.T, snapshot []byte, change func(dir string, m *snapshotfile.Manifest)) []byte {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "state")
-	manifest, err := archive.Extract(bytes.NewReader(snapshot), dir)
+	manifest, err := snapshotfile.Extract(bytes.NewReader(snapshot), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	change(dir, &manifest)
 	var all bytes.Buffer
-	if err := archive.Write(&all, manifest, dir); err != nil {
+	if err := snapshotfile.Write(&all, manifest, dir); err != nil {
 		t.Fatal(err)
 	}
 	return all.Bytes()

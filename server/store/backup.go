@@ -11,9 +11,9 @@ import (
 	"acquired/fsm"
 	"acquired/fsm/core/command"
 	"acquired/proto/fault"
-	"acquired/server/store/archive"
 	"acquired/server/store/datadir"
 	"acquired/server/store/engine"
+	"acquired/server/store/snapshotfile"
 )
 
 // OpenBackup is like OpenArchive, for a copy that leaves the cluster. If a person has ever been erased, it
@@ -51,7 +51,7 @@ func (s *Store) openBackup(ctx context.Context, keepAlive func() error) (io.Read
 		return keepAlive()
 	})
 	if err == nil {
-		manifest.Files, err = archive.FilesWithKey(rewritten, s.config.DiskKey)
+		manifest.Files, err = snapshotfile.FilesWithKey(rewritten, s.config.DiskKey)
 	}
 	if err != nil {
 		return nil, 0, errors.Join(err, os.RemoveAll(rewritten))

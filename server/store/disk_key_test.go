@@ -26,11 +26,11 @@ import (
 
 	"acquired/fsm"
 	"acquired/proto/fault"
-	"acquired/server/store/archive"
 	"acquired/server/store/atrest"
 	"acquired/server/store/atrest/atresttest"
 	"acquired/server/store/datadir"
 	"acquired/server/store/logstore"
+	"acquired/server/store/snapshotfile"
 	"acquired/server/transport/call"
 )
 
@@ -276,7 +276,7 @@ func TestRestorePointOfAHalfConvertedNode(t *testing.T) {
 	dir, _ := encryptedNode(t, keyA)
 	rotateHalfway(t, dir)
 	log := transferLog(t, 15)
-	want, err := archive.Inspect(bytes.NewReader(backupAt(t, log)))
+	want, err := snapshotfile.Inspect(bytes.NewReader(backupAt(t, log)))
 	mustSucceed(t, err)
 	point := &RestorePoint{Index: 15, Backup: bytes.NewReader(backupAt(t, log[:10]))}
 	before, scratch := fingerprintFiles(t, dir), t.TempDir()
@@ -297,7 +297,7 @@ func TestRestorePointOfAHalfConvertedNode(t *testing.T) {
 	_, err = SnapshotDataDir(t.Context(), dir, scratch, "test", []*atrest.Key{keyB, keyA}, point, io.MultiWriter(&snapshot, onWrite(checkScratch)))
 	mustSucceed(t, err)
 	extracted := filepath.Join(t.TempDir(), "state")
-	got, err := archive.Extract(&snapshot, extracted)
+	got, err := snapshotfile.Extract(&snapshot, extracted)
 	if err != nil || got.Hash != want.Hash || got.Node != "node1" {
 		t.Errorf("got %+v, %v; want the hash %s from node1", got, err, want.Hash)
 	}

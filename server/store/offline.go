@@ -11,11 +11,11 @@ import (
 	"acquired/fsm"
 	"acquired/fsm/core/command"
 	"acquired/proto/fault"
-	"acquired/server/store/archive"
 	"acquired/server/store/atrest"
 	"acquired/server/store/datadir"
 	"acquired/server/store/engine"
 	"acquired/server/store/logstore"
+	"acquired/server/store/snapshotfile"
 )
 
 // DataDirReport describes the data directory that a snapshot was saved from.
@@ -215,16 +215,16 @@ func (c *offlineCopy) writeArchive(ctx context.Context, version string, to io.Wr
 		}
 		dir = rewritten
 	}
-	files, err := archive.FilesWithKey(dir, c.key)
+	files, err := snapshotfile.FilesWithKey(dir, c.key)
 	if err != nil {
 		return err
 	}
 	at := c.position
-	manifest := archive.Manifest{
+	manifest := snapshotfile.Manifest{
 		Cluster: c.source.owner.Cluster, Node: c.source.owner.Node, Version: version,
 		Addresses: c.source.site.addresses(),
 		Index:     at.Index, Term: at.Term, StateFormat: at.Format, Hash: at.Hash.String(),
 		UnixNanos: time.Now().UnixNano(), LastWriteUnixNanos: at.Time, HasDiskKey: c.key != nil, Files: files,
 	}
-	return archive.WriteWithKey(to, manifest, dir, c.key)
+	return snapshotfile.WriteWithKey(to, manifest, dir, c.key)
 }

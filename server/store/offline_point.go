@@ -12,7 +12,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/system"
 	"acquired/proto/fault"
-	"acquired/server/store/archive"
+	"acquired/server/store/snapshotfile"
 )
 
 // RestorePoint selects an earlier state of a stopped node. Exactly one of Index and Before must be set.
@@ -88,7 +88,7 @@ func (c *offlineCopy) savePointFromBackup(ctx context.Context, nodeState offline
 }
 
 func (c *offlineCopy) extractBackup(ctx context.Context) error {
-	manifest, err := archive.ExtractWithKey(contextReader{ctx, c.point.Backup}, c.dir.Join(backupFolder), c.key)
+	manifest, err := snapshotfile.ExtractWithKey(contextReader{ctx, c.point.Backup}, c.dir.Join(backupFolder), c.key)
 	switch {
 	case err != nil:
 		return fault.In("the backup cannot be read", err)

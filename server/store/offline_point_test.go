@@ -20,7 +20,7 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
-	"acquired/server/store/archive"
+	"acquired/server/store/snapshotfile"
 )
 
 var pointHistories = flag.Int("histories", 24, "how many histories TestRestorePoints uses, up to all that the last release recorded")
@@ -154,7 +154,7 @@ func TestRestorePointRefusesAClone(t *testing.T) {
 
 func TestRestorePointBeforeABadEntry(t *testing.T) {
 	log := transferLog(t, 20)
-	want, err := archive.Inspect(bytes.NewReader(backupAt(t, log[:17])))
+	want, err := snapshotfile.Inspect(bytes.NewReader(backupAt(t, log[:17])))
 	mustSucceed(t, err)
 	log[17].Data[0]++ // its version
 	dir := stoppedNode{log: log, first: 6, flushed: 10, committed: 20}.write(t)
@@ -171,16 +171,16 @@ func TestRestorePointBeforeABadEntry(t *testing.T) {
 	}
 }
 
-func savePoint(t *testing.T, dir string, point *RestorePoint) (archive.Manifest, error) {
+func savePoint(t *testing.T, dir string, point *RestorePoint) (snapshotfile.Manifest, error) {
 	var snapshot bytes.Buffer
 	if _, err := SnapshotDataDir(t.Context(), dir, t.TempDir(), "test", nil, point, &snapshot); err != nil {
 		if snapshot.Len() > 0 {
 			t.Errorf("%d bytes were written before: %v", snapshot.Len(), err)
 		}
-		return archive.Manifest{}, err
+		return snapshotfile.Manifest{}, err
 	}
 	extracted := filepath.Join(t.TempDir(), "state")
-	manifest, err := archive.Extract(&snapshot, extracted)
+	manifest, err := snapshotfile.Extract(&snapshot, extracted)
 	mustSucceed(t, err)
 	mustSucceed(t, tryState(t.Context(), extracted, nil, manifest, nil)) // as a restore does
 	return manifest, nil

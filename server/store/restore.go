@@ -17,10 +17,10 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/system"
 	"acquired/proto/fault"
-	"acquired/server/store/archive"
 	"acquired/server/store/atrest"
 	"acquired/server/store/datadir"
 	"acquired/server/store/engine"
+	"acquired/server/store/snapshotfile"
 )
 
 // backup is a snapshot that is being restored. The leader extracts it into a temporary directory, and adapts
@@ -30,14 +30,14 @@ type backup struct {
 	store *Store
 	// file is the uploaded archive, and dir the state extracted from it.
 	file, dir string
-	manifest  archive.Manifest
+	manifest  snapshotfile.Manifest
 	adapt     AdaptFunc
 	index     uint64 // of the restored state
 }
 
 // An AdaptFunc changes the state of a backup before any node serves it. It must not propose commands, because a
 // restore pauses writes while it runs.
-type AdaptFunc func(state *engine.Pebble, saved archive.Manifest, now time.Time) error
+type AdaptFunc func(state *engine.Pebble, saved snapshotfile.Manifest, now time.Time) error
 
 // Restore replaces the cluster's state with an archive, which the receive callback must write. It returns
 // the new index and state hash. The archive is stored and verified in full before anything changes.
@@ -106,7 +106,7 @@ func (b *backup) restore(ctx context.Context) error {
 	if err := b.adaptToCluster(ctx); err != nil {
 		return err
 	}
-	size, err := archive.Size(b.manifest)
+	size, err := snapshotfile.Size(b.manifest)
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (b *backup) restore(ctx context.Context) error {
 	}
 	reader, writer := io.Pipe()
 	defer reader.Close()
-	go func() { writer.CloseWithError(archive.WriteWithKey(writer, b.manifest, b.dir, s.config.DiskKey)) }()
+	go func() { writer.CloseWithError(snapshotfile.WriteWithKey(writer, b.manifest, b.dir, s.config.DiskKey)) }()
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: b.manifest.Index, Term: b.manifest.Term, Size: size}
 	before := s.states.Current()
 	// Pass no timeout. Raft would report a slow restore as one that never started.
@@ -153,7 +153,7 @@ func (b *backup) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if b.manifest, err = archive.ExtractWithKey(contextReader{ctx, content}, b.dir, key); err != nil {
+	if b.manifest, err = snapshotfile.ExtractWithKey(contextReader{ctx, content}, b.dir, key); err != nil {
 		return err
 	}
 	if format := b.manifest.StateFormat; format > system.Format {
@@ -190,7 +190,7 @@ func (b *backup) adaptToCluster(ctx context.Context) error {
 	if err := errors.Join(err, e.Close()); err != nil {
 		return err
 	}
-	b.manifest.Files, err = archive.FilesWithKey(b.dir, b.store.config.DiskKey)
+	b.manifest.Files, err = snapshotfile.FilesWithKey(b.dir, b.store.config.DiskKey)
 	return err
 }
 
@@ -215,7 +215,7 @@ const restoreCacheBytes = 8 << 20
 
 // tryState opens the state in dir, checks it against the manifest, and verifies its records. A corrupt state
 // can cause a panic, which is returned as an error.
-func tryState(ctx context.Context, dir string, key *atrest.Key, manifest archive.Manifest, diskWait *engine.DiskWait) (err error) {
+func tryState(ctx context.Context, dir string, key *atrest.Key, manifest snapshotfile.Manifest, diskWait *engine.DiskWait) (err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			err = fmt.Errorf("%v", reason)

@@ -13,9 +13,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"acquired/fsm"
-	"acquired/server/store/archive"
 	"acquired/server/store/datadir"
 	"acquired/server/store/engine"
+	"acquired/server/store/snapshotfile"
 )
 
 // snapshots is a node's raft.SnapshotStore. A local snapshot copies nothing: it flushes the engine, and
@@ -113,7 +113,7 @@ type sink struct {
 
 	archive  *io.PipeWriter // nil until the first Write
 	done     chan error     // receives the result of the extraction
-	manifest archive.Manifest
+	manifest snapshotfile.Manifest
 }
 
 func (s *sink) ID() string { return s.name }
@@ -139,7 +139,7 @@ func (s *sink) begin() error {
 	reader, writer := io.Pipe()
 	s.archive, s.done = writer, make(chan error, 1)
 	go func() {
-		manifest, err := archive.ExtractWithKey(reader, states.EnginePath(s.name), s.snapshots.store.config.DiskKey)
+		manifest, err := snapshotfile.ExtractWithKey(reader, states.EnginePath(s.name), s.snapshots.store.config.DiskKey)
 		s.manifest = manifest
 		reader.CloseWithError(err) // makes further writes fail at once
 		s.done <- err
@@ -215,27 +215,27 @@ func (s *Store) OpenArchive() (io.ReadCloser, int64, error) {
 }
 
 // streamArchive streams the checkpoint in dir as an archive, and removes dir when the stream ends.
-func (s *Store) streamArchive(manifest archive.Manifest, dir string) (io.ReadCloser, int64, error) {
-	size, err := archive.Size(manifest)
+func (s *Store) streamArchive(manifest snapshotfile.Manifest, dir string) (io.ReadCloser, int64, error) {
+	size, err := snapshotfile.Size(manifest)
 	if err != nil {
 		return nil, 0, errors.Join(err, os.RemoveAll(dir))
 	}
 	reader, writer := io.Pipe()
 	go func() {
-		writer.CloseWithError(archive.WriteWithKey(writer, manifest, dir, s.config.DiskKey))
+		writer.CloseWithError(snapshotfile.WriteWithKey(writer, manifest, dir, s.config.DiskKey))
 		os.RemoveAll(dir)
 	}()
 	return reader, size, nil
 }
 
 // checkpoint copies the state at one index into dir, and returns its manifest.
-func (s *Store) checkpoint(dir string) (manifest archive.Manifest, err error) {
+func (s *Store) checkpoint(dir string) (manifest snapshotfile.Manifest, err error) {
 	s.engine.use(func(e *engine.Pebble) {
 		if err = e.TryFlush(); err != nil { // so that the pause is short
 			return
 		}
 		s.machine.Pause(func(at fsm.Position) {
-			manifest = archive.Manifest{
+			manifest = snapshotfile.Manifest{
 				Cluster: s.config.Cluster, Node: s.config.Node, Version: s.config.Version, Addresses: s.siteAddresses(),
 				Index: at.Index, Term: at.Term, StateFormat: at.Format, Hash: at.Hash.String(),
 				UnixNanos: time.Now().UnixNano(), LastWriteUnixNanos: at.Time, HasDiskKey: s.config.DiskKey != nil,
@@ -246,6 +246,6 @@ func (s *Store) checkpoint(dir string) (manifest archive.Manifest, err error) {
 	if err != nil {
 		return manifest, fmt.Errorf("checkpoint: %w", err)
 	}
-	manifest.Files, err = archive.FilesWithKey(dir, s.config.DiskKey)
+	manifest.Files, err = snapshotfile.FilesWithKey(dir, s.config.DiskKey)
 	return manifest, err
 }

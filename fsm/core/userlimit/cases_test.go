@@ -20,7 +20,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/request"
 	"acquired/fsm/system"
-	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/grants"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -254,7 +254,7 @@ func addNode(s *site, user path.Path) error {
 func addPermission(s *site, user path.Path) error {
 	var format uint32
 	s.View(func(v *command.ReadView) { format = system.CurrentFormat(v) })
-	if format < permission.Format { // there are none to count from before the upgrade
+	if format < grants.Format { // there are none to count from before the upgrade
 		return nil
 	}
 	p := s.newName("/data/p")

@@ -27,8 +27,8 @@ import (
 	"acquired/jepsen/estate"
 	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/store/archive"
 	"acquired/server/store/engine"
+	"acquired/server/store/snapshotfile"
 )
 
 func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }
@@ -241,7 +241,7 @@ func (s *site) wantNoSecrets(control string, secrets ...string) {
 // recordsOf returns the keys and values in a snapshot. Its files are compressed, so they cannot be searched.
 func recordsOf(snapshot string) (records []byte) {
 	dir := snapshot + ".extracted"
-	testutil.Must(archive.Extract(bytes.NewReader(testutil.Must(os.ReadFile(snapshot))), dir))
+	testutil.Must(snapshotfile.Extract(bytes.NewReader(testutil.Must(os.ReadFile(snapshot))), dir))
 	db := testutil.Must(engine.Open(engine.Config{Dir: dir}))
 	defer db.Close()
 	state := db.Snapshot()

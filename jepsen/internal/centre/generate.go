@@ -12,8 +12,8 @@ import (
 	"acquired/fsm"
 	"acquired/fsm/billing"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/store/archive"
 	"acquired/server/store/engine"
+	"acquired/server/store/snapshotfile"
 )
 
 // WriteBackup generates the centre, and saves it in a file that any cluster can restore. It calls
@@ -40,7 +40,7 @@ func (c Centre) WriteBackup(file string, progress func(month time.Time)) error {
 }
 
 func writeArchive(file, dir string, at fsm.Position) error {
-	files, err := archive.Files(dir)
+	files, err := snapshotfile.Files(dir)
 	if err != nil {
 		return err
 	}
@@ -48,11 +48,11 @@ func writeArchive(file, dir string, at fsm.Position) error {
 	if err != nil {
 		return err
 	}
-	manifest := archive.Manifest{
+	manifest := snapshotfile.Manifest{
 		Version: "generated", Cluster: "generated", Node: "node1", Files: files,
 		Index: at.Index, Term: at.Term, Hash: at.Hash.String(), StateFormat: at.Format, UnixNanos: at.Time,
 	}
-	return errors.Join(archive.Write(out, manifest, dir), out.Close())
+	return errors.Join(snapshotfile.Write(out, manifest, dir), out.Close())
 }
 
 type generator struct {

@@ -19,7 +19,7 @@ import (
 
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/kv/kvtest"
-	"acquired/server/store/archive"
+	"acquired/server/store/snapshotfile"
 )
 
 // openOn opens a state that is closed when the test ends.
@@ -141,16 +141,16 @@ func TestArchive(t *testing.T) {
 	if err := p.Checkpoint(sent); err != nil {
 		t.Fatal(err)
 	}
-	files, err := archive.FilesWithKey(sent, testKey)
+	files, err := snapshotfile.FilesWithKey(sent, testKey)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var stream bytes.Buffer
-	if err := archive.WriteWithKey(&stream, archive.Manifest{Files: files}, sent, testKey); err != nil {
+	if err := snapshotfile.WriteWithKey(&stream, snapshotfile.Manifest{Files: files}, sent, testKey); err != nil {
 		t.Fatal(err)
 	}
 	received := filepath.Join(dir, "received")
-	if _, err := archive.ExtractWithKey(&stream, received, testKey); err != nil {
+	if _, err := snapshotfile.ExtractWithKey(&stream, received, testKey); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(content(p), content(openOn(t, vfs.Default, Config{Dir: received}))); diff != "" {

@@ -20,7 +20,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/shared/durable"
-	"acquired/server/store/archive"
+	"acquired/server/store/snapshotfile"
 )
 
 // maxChunk is the maximum number of snapshot bytes in one gRPC message.
@@ -88,14 +88,14 @@ func inspectOpen(file *os.File, identity identityFlag) (snapshot, error) {
 	if err != nil {
 		return snapshot{}, err
 	}
-	manifest, err := archive.Inspect(content)
+	manifest, err := snapshotfile.Inspect(content)
 	if err != nil {
 		return snapshot{}, fmt.Errorf("snapshot %s: %w", path, err)
 	}
 	return describeSnapshot(path, manifest), nil
 }
 
-func describeSnapshot(path string, manifest archive.Manifest) snapshot {
+func describeSnapshot(path string, manifest snapshotfile.Manifest) snapshot {
 	s := snapshot{
 		File: path, Cluster: manifest.Cluster, Node: manifest.Node, Index: manifest.Index, Term: manifest.Term,
 		Format: uint64(manifest.Format), Hash: manifest.Hash, Version: manifest.Version, Verified: true, StateFormat: manifest.StateFormat,
@@ -254,7 +254,7 @@ func writeAndVerify(file *os.File, recipients []age.Recipient, write func(io.Wri
 		}
 		return inspectSnapshot(file.Name(), "")
 	}
-	var manifest archive.Manifest
+	var manifest snapshotfile.Manifest
 	err := streamSnapshot(file, recipients, func(to io.Writer) (err error) {
 		manifest, err = inspectWhileWriting(to, write)
 		return err

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/server/store/archive"
+	"acquired/server/store/snapshotfile"
 )
 
 // recipientFlag lists the age public keys for which a backup is encrypted.
@@ -47,12 +47,12 @@ func streamSnapshot(to io.Writer, recipients []age.Recipient, write func(io.Writ
 
 // inspectWhileWriting verifies a snapshot while it is being written. An encrypted file cannot be verified afterwards,
 // because only the recipients can decrypt it.
-func inspectWhileWriting(to io.Writer, write func(io.Writer) error) (manifest archive.Manifest, err error) {
+func inspectWhileWriting(to io.Writer, write func(io.Writer) error) (manifest snapshotfile.Manifest, err error) {
 	content, inspector := io.Pipe()
 	inspected := make(chan error)
 	go func() {
 		var err error
-		manifest, err = archive.Inspect(content)
+		manifest, err = snapshotfile.Inspect(content)
 		content.CloseWithError(err)
 		inspected <- err
 	}()

@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/format4"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/command"
@@ -60,7 +60,7 @@ func reassignFormat4(tx *command.Tx, keys []schema.BillKey, month int64) (*pb.Re
 }
 
 func (from *debtPayer) payFormat4(tx *command.Tx, b *bill.Bill) (before, after *big.Int) {
-	st := format4.Evaluate(tx, b, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
+	st := format4.Evaluate(tx, b, priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
 	before = st.DueIn(from.asset)
 	for _, i := range st.OldestFirst() {
 		switch {
@@ -85,7 +85,7 @@ type creditedParts struct {
 func (c *crediting) giveFormat4(req *pb.CreditRequest) error {
 	parts := creditedParts{crediting: c}
 	for _, b := range c.rows {
-		parts.states = append(parts.states, format4.Evaluate(c.tx, &b, plan.VersionsOf(c.tx, b.Key.Resource, b.Key.Plan), c.tx.Time))
+		parts.states = append(parts.states, format4.Evaluate(c.tx, &b, priceplan.VersionsOf(c.tx, b.Key.Resource, b.Key.Plan), c.tx.Time))
 	}
 	wanted, err := c.amountsFor(req, parts.paidOrDue())
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -66,9 +66,9 @@ const (
 )
 
 // parsePlan parses and validates the parts of a plan that do not depend on the state.
-func parsePlan(req *pb.UsagePlan) (version plan.Version, err error) {
-	version = plan.Version{
-		ID:               plan.ID{Name: req.Name},
+func parsePlan(req *pb.UsagePlan) (version priceplan.Version, err error) {
+	version = priceplan.Version{
+		ID:               priceplan.ID{Name: req.Name},
 		From:             req.FromUnixNanos,
 		FailWithoutPrice: req.WithoutPrice == withoutPriceFail,
 		Digits:           uint8(req.Digits),
@@ -103,8 +103,8 @@ func parsePlan(req *pb.UsagePlan) (version plan.Version, err error) {
 	return version, nil
 }
 
-func parseMetric(req *pb.UsageMetric) (m plan.Metric, err error) {
-	m = plan.Metric{Name: req.GetName(), Unit: req.GetUnit(), Per: cmp.Or(req.GetPer(), 1)}
+func parseMetric(req *pb.UsageMetric) (m priceplan.Metric, err error) {
+	m = priceplan.Metric{Name: req.GetName(), Unit: req.GetUnit(), Per: cmp.Or(req.GetPer(), 1)}
 	if req.GetPerMultiplier() > 1 {
 		m.PerMultiplier = req.PerMultiplier
 	}
@@ -114,32 +114,32 @@ func parseMetric(req *pb.UsageMetric) (m plan.Metric, err error) {
 	if err := schema.CheckLabel("unit", m.Unit, 0); err != nil {
 		return m, err
 	}
-	i := slices.Index(plan.FunctionNames[:], req.Function)
+	i := slices.Index(priceplan.FunctionNames[:], req.Function)
 	switch {
 	case i < 0:
 		return m, fault.Invalid.New("function %s is not valid: it must be sum, max, gauge or interval", fault.Quote(req.Function))
 	case len(req.Terms) > schema.MaxTerms || len(req.Before) > schema.MaxTerms:
 		return m, fault.Invalid.New("too many terms in the metric: %d given, and the limit is %d", max(len(req.Terms), len(req.Before)), schema.MaxTerms)
-	case (plan.Function(i) == plan.Interval) != (len(req.Before) > 0):
+	case (priceplan.Function(i) == priceplan.Interval) != (len(req.Before) > 0):
 		return m, fault.Invalid.New(`"before" terms are required for a metric with the function interval, and not allowed for any other`)
 	case len(req.CorrectedPrices) > 0:
 		return m, fault.Invalid.New("corrected prices are read-only: leave them out of the plan")
 	case len(req.Prices) > schema.MaxPrices:
 		return m, fault.Invalid.New("too many prices in the metric: %d given, and the limit is %d", len(req.Prices), schema.MaxPrices)
 	}
-	m.Function = plan.Function(i)
+	m.Function = priceplan.Function(i)
 	if err := m.SetTerms(req); err != nil {
 		return m, err
 	}
 	for _, one := range req.Prices {
-		amount, err := money.Parse(one.GetAmount(), plan.PriceScale)
+		amount, err := money.Parse(one.GetAmount(), priceplan.PriceScale)
 		switch {
 		case err != nil:
 			return m, fault.In("price in "+fault.Quote(one.GetAsset()), err)
 		case m.PriceIn(one.Asset) >= 0:
 			return m, fault.Invalid.New("the metric has two prices in %s: only one per asset is allowed", one.Asset)
 		}
-		m.Prices = append(m.Prices, plan.Price{Tariff: plan.Tariff{Asset: one.Asset}, Amount: amount})
+		m.Prices = append(m.Prices, priceplan.Price{Tariff: priceplan.Tariff{Asset: one.Asset}, Amount: amount})
 	}
 	return m, m.AddClassPrices(req.ClassPrices)
 }
@@ -161,7 +161,7 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 	if err := next.SetRevenue(tx, req.Plan.Revenue); err != nil {
 		return nil, err
 	}
-	versions := plan.VersionsOf(tx, n.NodeID, next.ID.Name)
+	versions := priceplan.VersionsOf(tx, n.NodeID, next.ID.Name)
 	if err := checkLastVersion(req, versions); err != nil {
 		return nil, err
 	}
@@ -175,8 +175,8 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 			return nil, err
 		}
 		next.Number = versions.NextNumber(tx, next.ID)
-		next.Follow(&plan.Version{}, 1)
-		plan.Table.Insert(tx.Tx, next)
+		next.Follow(&priceplan.Version{}, 1)
+		priceplan.Table.Insert(tx.Tx, next)
 	case tx.Format < 3:
 		put, err = versions.AppendFormat2(tx, next)
 	case req.ReplaceUnused && next.From == 0 && isReplaceable(tx, n, versions):
@@ -195,7 +195,7 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 
 // checkLastVersion refuses a plan that was computed from a version that is no longer the last, because storing it
 // would undo somebody else's change.
-func checkLastVersion(req *pb.PutPlanRequest, versions plan.Versions) error {
+func checkLastVersion(req *pb.PutPlanRequest, versions priceplan.Versions) error {
 	var last uint32
 	if len(versions) > 0 {
 		last = versions[len(versions)-1].VersionNumber()
@@ -212,7 +212,7 @@ const keptDigitsFormat = 7
 
 func checkPlanLimit(r kv.Reader, resource path.Path, nodeID uint64) error {
 	count, previousName := 0, ""
-	for version := range plan.Table.From(r, plan.ID{Resource: nodeID}) {
+	for version := range priceplan.Table.From(r, priceplan.ID{Resource: nodeID}) {
 		if version.ID.Resource != nodeID {
 			break
 		}
@@ -240,7 +240,7 @@ func maySeePlans(_ kv.Reader, req *pb.PlansRequest) ([]command.Need, error) {
 
 // parsePlanCursor returns the id at which a list of plans continues. The cursor has the form "VERSION NAME", and names
 // the last version on the previous page.
-func parsePlanCursor(req *pb.PlansRequest) (after plan.ID, err error) {
+func parsePlanCursor(req *pb.PlansRequest) (after priceplan.ID, err error) {
 	after.Name = req.Name
 	if req.Cursor == "" {
 		return after, nil
@@ -271,8 +271,8 @@ func listPlans(v *command.ReadView, req *pb.PlansRequest) (*pb.PlansResponse, er
 	after.Resource = n.NodeID
 	res := &pb.PlansResponse{}
 	names := acl.NamesFor(v, &v.Caller, v.Time)
-	var last plan.ID
-	for version := range plan.Table.From(v, after) {
+	var last priceplan.ID
+	for version := range priceplan.Table.From(v, after) {
 		if version.ID.Resource != n.NodeID || req.Name != "" && version.ID.Name != req.Name {
 			break
 		}
@@ -287,7 +287,7 @@ func listPlans(v *command.ReadView, req *pb.PlansRequest) (*pb.PlansResponse, er
 }
 
 // describePlan returns the plan as the API has it.
-func describePlan(r kv.Reader, version *plan.Version, resource path.Path, names *acl.Names) *pb.UsagePlan {
+func describePlan(r kv.Reader, version *priceplan.Version, resource path.Path, names *acl.Names) *pb.UsagePlan {
 	shown := &pb.UsagePlan{
 		Resource: string(resource), Name: version.ID.Name, Version: version.VersionNumber(),
 		FromUnixNanos: version.From, WithoutPrice: withoutPriceFree, Digits: uint32(version.Digits),
@@ -302,7 +302,7 @@ func describePlan(r kv.Reader, version *plan.Version, resource path.Path, names 
 		one := &pb.UsageMetric{
 			Name:            m.Name,
 			Unit:            m.Unit,
-			Function:        plan.FunctionNames[m.Function],
+			Function:        priceplan.FunctionNames[m.Function],
 			Per:             m.Per / m.FactorScale(),
 			PerMultiplier:   m.PerMultiplier,
 			CorrectedPrices: meter.DescribeCorrectedPrices(r, version, &m),
@@ -310,7 +310,7 @@ func describePlan(r kv.Reader, version *plan.Version, resource path.Path, names 
 		one.Terms = m.DescribeTerms(m.Terms)
 		one.Before = m.DescribeTerms(m.Before)
 		for _, price := range m.Prices {
-			amount := schema.TrimZeros(price.Amount.Format(plan.PriceScale))
+			amount := schema.TrimZeros(price.Amount.Format(priceplan.PriceScale))
 			if price.Class == "" {
 				one.Prices = append(one.Prices, &pb.UsagePrice{Asset: price.Asset, Amount: amount})
 			} else {

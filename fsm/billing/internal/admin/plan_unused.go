@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -18,7 +18,7 @@ import (
 const searchWork = worklimit.Command / 2
 
 // isReplaceable reports whether a plan has one version, which has started and which nothing has used.
-func isReplaceable(tx *command.Tx, resource *tree.Node, versions plan.Versions) bool {
+func isReplaceable(tx *command.Tx, resource *tree.Node, versions priceplan.Versions) bool {
 	only := &versions[0]
 	if len(versions) > 1 || only.From > tx.Time || meter.CheckNotRepricing(tx, resource) != nil {
 		return false
@@ -30,17 +30,17 @@ func isReplaceable(tx *command.Tx, resource *tree.Node, versions plan.Versions) 
 	return finished && !isUsed
 }
 
-func hasUsage(r kv.Reader, id plan.ID) bool {
+func hasUsage(r kv.Reader, id priceplan.ID) bool {
 	for series := range bill.SeriesByResource.Scan(r, schema.NodeID(id.Resource), nil, true) {
-		if series.Plan == id.Name || series.Plan == id.Name+plan.UnchargedSuffix {
+		if series.Plan == id.Name || series.Plan == id.Name+priceplan.UnchargedSuffix {
 			return true
 		}
 	}
 	return false
 }
 
-func hasCorrectedPrice(r kv.Reader, version *plan.Version) bool {
-	return slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool {
+func hasCorrectedPrice(r kv.Reader, version *priceplan.Version) bool {
+	return slices.ContainsFunc(version.Metrics, func(m priceplan.Metric) bool {
 		return len(meter.DescribeCorrectedPrices(r, version, &m)) > 0
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -39,17 +39,17 @@ func withdrawPlan(tx *command.Tx, req *pb.WithdrawPlanRequest) (*pb.WithdrawPlan
 	if err != nil {
 		return nil, err
 	}
-	versions := plan.VersionsOf(tx, resource.NodeID, req.Name)
+	versions := priceplan.VersionsOf(tx, resource.NodeID, req.Name)
 	at := versions.IndexOf(req.Version)
 	if at < 0 {
-		return nil, plan.VersionNotFound(req.Resource, req.Name, req.Version)
+		return nil, priceplan.VersionNotFound(req.Resource, req.Name, req.Version)
 	}
 	from := versions[at].From
 	if from < calendar.NextDay(tx.Time) {
 		return nil, fault.Conflict.New(`version %d of plan %s has started or starts today, so it cannot be withdrawn: use "acquired usage plan correct"`,
 			req.Version, req.Name)
 	}
-	if tx.Format >= plan.ScheduleFormat {
+	if tx.Format >= priceplan.ScheduleFormat {
 		if metric, next := versions.RepeatedByNext(tx, at); next != nil {
 			return nil, fault.Conflict.New("without version %d, the price of %s would still apply from %s: withdraw version %d first",
 				req.Version, metric, calendar.Format(next.From), next.VersionNumber())
@@ -66,9 +66,9 @@ func withdrawPlan(tx *command.Tx, req *pb.WithdrawPlanRequest) (*pb.WithdrawPlan
 
 // checkPayeesStayOpen refuses to withdraw the version at an index if a closed revenue account would replace an open
 // one. The plan's bills could not be paid.
-func checkPayeesStayOpen(tx *command.Tx, req *pb.WithdrawPlanRequest, versions plan.Versions, at int) error {
+func checkPayeesStayOpen(tx *command.Tx, req *pb.WithdrawPlanRequest, versions priceplan.Versions, at int) error {
 	withdrawn := versions[at]
-	earlier := slices.DeleteFunc(slices.Clone(versions[:at]), func(v plan.Version) bool { return v.From == withdrawn.From })
+	earlier := slices.DeleteFunc(slices.Clone(versions[:at]), func(v priceplan.Version) bool { return v.From == withdrawn.From })
 	remaining := slices.Concat(earlier, versions[at+1:])
 	for _, revenue := range withdrawn.Revenue {
 		before, _ := funds.PayeeOf(tx, versions, revenue.Asset, withdrawn.From)

@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 	"math/big"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 )
@@ -53,8 +53,8 @@ func (s *Series) InstanceHash() [16]byte {
 }
 
 // AdjustedQuantity returns the quantity of a line, with its adjustments.
-func AdjustedQuantity(r kv.Reader, l *LineKey, m *plan.Metric, n *big.Int) *big.Int {
-	if m.Function != plan.Maximum && m.Function != plan.Interval || l.Paid {
+func AdjustedQuantity(r kv.Reader, l *LineKey, m *priceplan.Metric, n *big.Int) *big.Int {
+	if m.Function != priceplan.Maximum && m.Function != priceplan.Interval || l.Paid {
 		return n
 	}
 	billKey := schema.BillKey{Month: l.Month, ProjectPlanKey: l.ProjectPlanKey}

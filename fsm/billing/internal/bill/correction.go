@@ -6,7 +6,7 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -79,7 +79,7 @@ type CorrectionKey struct {
 	LineID
 	BilledIn int64
 	// Tariff is the asset and the price class. It is empty before format 4.
-	plan.Tariff
+	priceplan.Tariff
 }
 
 // AppendKey implements kv.Key.
@@ -142,11 +142,11 @@ func TotalOf(items []Item) *big.Int {
 }
 
 // Describe returns the item as the API shows it.
-func (it *Item) Describe(versions plan.Versions, scale uint8) *pb.UsageLine {
+func (it *Item) Describe(versions priceplan.Versions, scale uint8) *pb.UsageLine {
 	version, m := versions.Revision(it.Metric, it.Revision)
 	l := &pb.UsageLine{
 		Metric: it.Metric, Quantity: schema.FormatDecimal(m.Units(it.Quantity, version.Digits)), Unit: m.Unit,
-		Price: schema.TrimZeros(it.Price.Format(plan.PriceScale)), Amount: schema.FormatSigned(it.Amount, scale),
+		Price: schema.TrimZeros(it.Price.Format(priceplan.PriceScale)), Amount: schema.FormatSigned(it.Amount, scale),
 	}
 	if it.Corrects != 0 {
 		l.Correction, l.CorrectedMonth = true, schema.MonthName(it.Corrects)
@@ -191,8 +191,8 @@ func (b *Bill) CorrectionsOfEarlierMonths(r kv.Reader) (list []Charge) {
 
 // tariffOf returns the asset and class of a correction. A correction from before format 4 has no asset of its own,
 // because the corrected bill and the bill that lists it both had the same single asset.
-func (b *Bill) tariffOf(c *Correction) plan.Tariff {
-	return plan.Tariff{Asset: cmp.Or(c.Key.Asset, b.Payer.Asset), Class: c.Key.Class}
+func (b *Bill) tariffOf(c *Correction) priceplan.Tariff {
+	return priceplan.Tariff{Asset: cmp.Or(c.Key.Asset, b.Payer.Asset), Class: c.Key.Class}
 }
 
 // CorrectionsBilledOn returns the corrections of earlier months that a bill lists.

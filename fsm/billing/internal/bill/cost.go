@@ -3,7 +3,7 @@ package bill
 import (
 	"math/big"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 )
@@ -19,7 +19,7 @@ type Cost struct {
 }
 
 // CostOf prices quantities for a project's usage of a month.
-func CostOf(r kv.Reader, versions plan.Versions, project uint64, month int64, tariff plan.Tariff, all []LineQuantity) *Cost {
+func CostOf(r kv.Reader, versions priceplan.Versions, project uint64, month int64, tariff priceplan.Tariff, all []LineQuantity) *Cost {
 	cost := new(Cost)
 	for _, q := range all {
 		var line LineUsage

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -21,7 +21,7 @@ func (b *Bill) settleFormat2(tx *command.Tx) (left money.Amount) {
 		b.Schedule(tx, 0) // nobody is left to pay, or to be told that something stopped
 		return left
 	}
-	versions, even := plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), true
+	versions, even := priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), true
 	if b.FindPayer(tx) {
 		owed := owed(b.LineUsages(tx, versions, tx.Time), b.Payer.Asset)
 		if more, ok := owed.Sub(b.Paid()); ok {
@@ -48,7 +48,7 @@ func (b *Bill) FindPayer(r kv.Reader) bool {
 }
 
 // giveBack moves an amount back to the accounts that paid, to the last first.
-func (b *Bill) giveBack(tx *command.Tx, versions plan.Versions, amount money.Amount) {
+func (b *Bill) giveBack(tx *command.Tx, versions priceplan.Versions, amount money.Amount) {
 	from, ok := versions.PaidTo(b.Payer.Asset)
 	if !ok {
 		return

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -21,7 +21,7 @@ import (
 
 // HasOldCredit reports whether the bill is negative. Before format 3, such a bill counted as settled.
 func (b *Bill) HasOldCredit(tx *command.Tx) bool {
-	return b.HasPayer() && b.Paid().IsZero() && b.Payable(tx, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time).Sign() < 0
+	return b.HasPayer() && b.Paid().IsZero() && b.Payable(tx, priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time).Sign() < 0
 }
 
 // Paid is what the payer paid, less what it got back.
@@ -36,7 +36,7 @@ func (b *Bill) Paid() (sum money.Amount) {
 }
 
 // collect moves an amount from the payer to who earned it, as far as it goes.
-func (b *Bill) collect(tx *command.Tx, versions plan.Versions, amount money.Amount) (moved money.Amount) {
+func (b *Bill) collect(tx *command.Tx, versions priceplan.Versions, amount money.Amount) (moved money.Amount) {
 	to, ok := versions.PaidTo(b.Payer.Asset)
 	if !ok || !funds.IsOpen(tx, to) {
 		return moved
@@ -66,7 +66,7 @@ func (b *Bill) pay(tx *command.Tx, from, to project.Paying, amount money.Amount)
 	b.Steps++
 	var description string
 	if tx.Format >= 3 {
-		revenue, _ := plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan).PaidTo(b.Payer.Asset)
+		revenue, _ := priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan).PaidTo(b.Payer.Asset)
 		description = b.Purpose(from == revenue)
 	}
 	moved, err := ledger.PayFor(tx, b.StepName(b.Steps), description, []path.Path{from.Path}, to.Path, amount)
@@ -86,7 +86,7 @@ func (b *Bill) SettleFormat3(tx *command.Tx) (left money.Amount) {
 		b.Schedule(tx, 0) // nobody is left to be told that something stopped
 		return left
 	}
-	versions := plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan)
+	versions := priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan)
 	outstanding := b.reconcile(tx, versions)
 	if removed { // only a refund is worth another try
 		var next int64
@@ -108,7 +108,7 @@ func (b *Bill) SettleFormat3(tx *command.Tx) (left money.Amount) {
 
 // scheduleNext writes a bill that was just settled, with the time of its next settlement, and opens the
 // next month's bill if that is needed. A bill is even if nothing is owed either way.
-func (b *Bill) scheduleNext(tx *command.Tx, versions plan.Versions, even bool) {
+func (b *Bill) scheduleNext(tx *command.Tx, versions priceplan.Versions, even bool) {
 	var next int64
 	_, over := calendar.Month(b.Key.Month)
 	runs := b.runs(tx, versions, tx.Time < over)
@@ -126,7 +126,7 @@ func (b *Bill) scheduleNext(tx *command.Tx, versions plan.Versions, even bool) {
 
 // Items returns the contents of the bill at a time: its own lines as they were when its month
 // closed, and then the corrections of earlier months.
-func (b *Bill) Items(r kv.Reader, versions plan.Versions, at int64, asset string) (list []Item) {
+func (b *Bill) Items(r kv.Reader, versions priceplan.Versions, at int64, asset string) (list []Item) {
 	for _, s := range b.LineUsages(r, versions, at) {
 		list = append(list, Item{s.ID(), s.Quantity, s.Amount(asset), s.Metric.UnitPrice(asset), s.Key.Late})
 	}
@@ -170,7 +170,7 @@ func OverdueFormat3(r kv.Reader, of, resource path.Path, endedBefore, now int64)
 		if b.Key.Resource != used.NodeID || b.HasPayer() && b.Next == 0 { // a bill is settled until it is even
 			continue
 		}
-		versions := plan.VersionsOf(r, used.NodeID, b.Key.Plan)
+		versions := priceplan.VersionsOf(r, used.NodeID, b.Key.Plan)
 		if b.HasPayer() {
 			if b.Outstanding(schema.ClampToAmount(b.Payable(r, versions, now)).Big()).Sign() > 0 {
 				return b.Key.Month, true

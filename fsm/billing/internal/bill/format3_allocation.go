@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -21,7 +21,7 @@ import (
 // Do not change what it does.
 
 // ownFunds returns the funds of the bill's month.
-func (b *Bill) ownFunds(r kv.Reader, versions plan.Versions) (funds.Funds, bool) {
+func (b *Bill) ownFunds(r kv.Reader, versions priceplan.Versions) (funds.Funds, bool) {
 	if !schema.IsSameNode(r, b.ProjectPath, b.Key.Project) || !schema.IsSameNode(r, b.ResourcePath, b.Key.Resource) { // a namesake owes nothing
 		return funds.Funds{}, false
 	}
@@ -42,7 +42,7 @@ func (b *Bill) paymentOf(a *funds.Allocation) (int, money.Amount) {
 //
 // Each allocation is matched with the earliest usage that overlaps its period. This leaves as much as
 // possible for those that end later.
-func (b *Bill) allocationRoom(tx *command.Tx, versions plan.Versions) iter.Seq2[*funds.Allocation, *big.Int] {
+func (b *Bill) allocationRoom(tx *command.Tx, versions priceplan.Versions) iter.Seq2[*funds.Allocation, *big.Int] {
 	return func(yield func(*funds.Allocation, *big.Int) bool) {
 		f, _ := b.ownFunds(tx, versions)
 		list := slices.DeleteFunc(f.AllocationsIn(b.Payer.Asset), func(a funds.Allocation) bool { return a.End+funds.LateWindow <= b.Key.Month })
@@ -71,7 +71,7 @@ func (b *Bill) allocationRoom(tx *command.Tx, versions plan.Versions) iter.Seq2[
 }
 
 // collectFromAllocations pays as much of an amount as the allocations can, and returns the rest.
-func (b *Bill) collectFromAllocations(tx *command.Tx, versions plan.Versions, amount money.Amount) money.Amount {
+func (b *Bill) collectFromAllocations(tx *command.Tx, versions priceplan.Versions, amount money.Amount) money.Amount {
 	to, ok := versions.PaidTo(b.Payer.Asset)
 	if !ok {
 		return amount
@@ -102,7 +102,7 @@ func (b *Bill) collectFromAllocations(tx *command.Tx, versions plan.Versions, am
 }
 
 // refundAllocations refunds the allocations that paid for usage which was taken back.
-func (b *Bill) refundAllocations(tx *command.Tx, versions plan.Versions) {
+func (b *Bill) refundAllocations(tx *command.Tx, versions priceplan.Versions) {
 	from, ok := versions.PaidTo(b.Payer.Asset)
 	if !ok || !slices.ContainsFunc(b.Payments, func(p PaymentFormat3) bool { return p.of == "" }) {
 		return
@@ -169,7 +169,7 @@ func AddUpBillsFormat3(r kv.Reader, state *funds.AllowanceState) {
 		for b := range Table.Between(r, schema.FirstBillKey(n.NodeID, 0), schema.FirstBillKey(n.NodeID+1, 0)) {
 			var due money.Amount
 			if b.Next != 0 {
-				versions := plan.VersionsOf(r, b.Key.Resource, b.Key.Plan)
+				versions := priceplan.VersionsOf(r, b.Key.Resource, b.Key.Plan)
 				if b.AssignPayer(r, versions, state.Now); b.Of == state.ProjectPath && b.Payer.Asset == state.Asset {
 					due = schema.ClampToAmount(b.Outstanding(b.Payable(r, versions, state.Now)))
 				}

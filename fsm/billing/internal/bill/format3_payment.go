@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -59,7 +59,7 @@ func (b *Bill) SetPayer(of path.Path, payer project.Payer) {
 
 // AssignPayer hands the bill to the project's current payer, and reports whether that payer or an
 // allocation can pay it. A month in which the project had no funds stays free.
-func (b *Bill) AssignPayer(r kv.Reader, versions plan.Versions, now int64) bool {
+func (b *Bill) AssignPayer(r kv.Reader, versions priceplan.Versions, now int64) bool {
 	own, funded := b.ownFunds(r, versions)
 	if !b.HasPayer() {
 		inTime := func(a funds.Allocation) bool { return a.Created <= schema.ClosesAt(r, b.Key.Month) }
@@ -92,13 +92,13 @@ func (b *Bill) AssignPayer(r kv.Reader, versions plan.Versions, now int64) bool 
 
 // canConvert reports whether the bill can be priced in another asset: no amount has been booked in
 // the present one, and the debt would not vanish for lack of a price.
-func (b *Bill) canConvert(r kv.Reader, versions plan.Versions, asset string) bool {
+func (b *Bill) canConvert(r kv.Reader, versions priceplan.Versions, asset string) bool {
 	_, priced := versions.PaidTo(asset)
 	return priced && b.Paid().IsZero() && schema.OrZero(b.Credit).Sign() == 0 && schema.OrZero(b.WrittenOff).Sign() == 0 && !hasCorrections(r, b.Key)
 }
 
 // Payable returns the amount of the bill after credits from or to other bills.
-func (b *Bill) Payable(r kv.Reader, versions plan.Versions, now int64) *big.Int {
+func (b *Bill) Payable(r kv.Reader, versions priceplan.Versions, now int64) *big.Int {
 	return schema.Sub(TotalOf(b.Items(r, versions, now, b.Payer.Asset)), b.Credit)
 }
 
@@ -116,7 +116,7 @@ func (b *Bill) CreditTo(other *Bill, amount *big.Int) {
 }
 
 // reconcile collects or refunds as much as possible, and returns what is outstanding afterwards.
-func (b *Bill) reconcile(tx *command.Tx, versions plan.Versions) *big.Int {
+func (b *Bill) reconcile(tx *command.Tx, versions priceplan.Versions) *big.Int {
 	active := b.AssignPayer(tx, versions, tx.Time)
 	if !b.HasPayer() {
 		return new(big.Int)
@@ -145,7 +145,7 @@ func (b *Bill) reconcile(tx *command.Tx, versions plan.Versions) *big.Int {
 
 // passCredit gives a credit to the other bills of the project and plan, as far as they reach: first
 // to those that the bill corrects, then to the newest.
-func (b *Bill) passCredit(tx *command.Tx, versions plan.Versions, credit *big.Int) {
+func (b *Bill) passCredit(tx *command.Tx, versions priceplan.Versions, credit *big.Int) {
 	var months []int64
 	for other := range Table.Between(tx, schema.FirstBillKey(b.Key.Project, 0), schema.FirstBillKey(b.Key.Project+1, 0)) {
 		if other.Key.ProjectPlanKey == b.Key.ProjectPlanKey {
@@ -175,7 +175,7 @@ func (b *Bill) passCredit(tx *command.Tx, versions plan.Versions, credit *big.In
 
 // refund returns up to an amount to the accounts that paid, the latest first. The current payer
 // receives the share of an account that has been closed.
-func (b *Bill) refund(tx *command.Tx, versions plan.Versions, amount money.Amount, active bool) {
+func (b *Bill) refund(tx *command.Tx, versions priceplan.Versions, amount money.Amount, active bool) {
 	from, ok := versions.PaidTo(b.Payer.Asset)
 	if !ok {
 		return

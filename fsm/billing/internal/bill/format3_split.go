@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -85,7 +85,7 @@ func partsOf(r kv.Reader, key schema.BillKey) (parts []splitPart) {
 }
 
 // Add notes by how much a record raised a sum or a max.
-func (s *Split) Add(tx *command.Tx, r *Record, m *plan.Metric, by *big.Int) {
+func (s *Split) Add(tx *command.Tx, r *Record, m *priceplan.Metric, by *big.Int) {
 	if by.Sign() == 0 || r.Paid || IsLateMax(m, r.Month) {
 		return
 	}
@@ -99,7 +99,7 @@ func (s *Split) Add(tx *command.Tx, r *Record, m *plan.Metric, by *big.Int) {
 
 // rebuild computes the parts from the records that end at or after a time. Usage whose records are
 // gone, or beyond MaxRecordsRead, stays unsplit.
-func (s *Split) rebuild(tx *command.Tx, versions plan.Versions, since int64) {
+func (s *Split) rebuild(tx *command.Tx, versions priceplan.Versions, since int64) {
 	for _, p := range partsOf(tx, s.bill) {
 		splitParts.Delete(tx.Tx, p.key)
 	}
@@ -120,9 +120,9 @@ func (s *Split) rebuild(tx *command.Tx, versions plan.Versions, since int64) {
 		for i := range versions[r.Version-1].Metrics {
 			m, q := &versions[r.Version-1].Metrics[i], r.Quantities[i]
 			key := TotalKey{Series: r.Series, Metric: m.Name, Revision: m.Revision, Late: r.Month}
-			if m.Function == plan.Sum {
+			if m.Function == priceplan.Sum {
 				s.Add(tx, &r, m, q)
-			} else if m.Function == plan.Maximum && q.Cmp(schema.ValueOrZero(greatest, key)) > 0 {
+			} else if m.Function == priceplan.Maximum && q.Cmp(schema.ValueOrZero(greatest, key)) > 0 {
 				s.Add(tx, &r, m, schema.Sub(q, greatest[key]))
 				greatest[key] = q
 			}
@@ -131,7 +131,7 @@ func (s *Split) rebuild(tx *command.Tx, versions plan.Versions, since int64) {
 }
 
 // gaugeParts splits the line of a gauge.
-func (s *Split) gaugeParts(tx *command.Tx, versions plan.Versions, of *LineUsage) (parts []splitPart) {
+func (s *Split) gaugeParts(tx *command.Tx, versions priceplan.Versions, of *LineUsage) (parts []splitPart) {
 	w := WindowOf(versions, &of.Key)
 	bounds := []int64{w.From}
 	for _, cut := range s.cuts {
@@ -165,7 +165,7 @@ type periodCost struct {
 }
 
 // costsByPeriod splits the bill at the starts and ends of allocations. The result is ordered by until.
-func (b *Bill) costsByPeriod(tx *command.Tx, versions plan.Versions, list []funds.Allocation) (costs []periodCost) {
+func (b *Bill) costsByPeriod(tx *command.Tx, versions priceplan.Versions, list []funds.Allocation) (costs []periodCost) {
 	_, over := calendar.Month(b.Key.Month)
 	s, shares, since := Split{bill: b.Key}, b.LineUsages(tx, versions, tx.Time), b.Key.Month
 	for _, a := range list {
@@ -191,7 +191,7 @@ func (b *Bill) costsByPeriod(tx *command.Tx, versions plan.Versions, list []fund
 	latest := min(tx.Time, over-1)
 	for _, one := range shares {
 		rest, own := one.Amount(b.Payer.Asset), parts
-		if one.Metric.Function == plan.Gauge {
+		if one.Metric.Function == priceplan.Gauge {
 			own = s.gaugeParts(tx, versions, &one)
 		}
 		for _, p := range own {

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"math/big"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 )
@@ -77,7 +77,7 @@ func LevelOver(level *big.Int, from, to int64) *big.Int {
 
 // GaugeLine returns the line of a gauge in a window. If the window has no stored line, the level has not changed, so
 // GaugeLine returns a line that continues the Rate of the latest earlier line, or a Rate of 0 if there is none.
-func GaugeLine(r kv.Reader, k LineKey, w plan.Window) Line {
+func GaugeLine(r kv.Reader, k LineKey, w priceplan.Window) Line {
 	k.Month, k.Revision = w.Month, w.Revision
 	for l := range Lines.From(r, k) {
 		switch {

@@ -3,7 +3,7 @@ package bill
 import (
 	"math/big"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -77,19 +77,19 @@ type LineQuantity struct {
 }
 
 // MonthWindow returns the window of a line that is not a gauge, which is its whole month.
-func (k *LineKey) MonthWindow() plan.Window {
+func (k *LineKey) MonthWindow() priceplan.Window {
 	_, next := calendar.Month(k.Month)
-	return plan.Window{Month: k.Month, Revision: k.Revision, From: k.Month, To: next}
+	return priceplan.Window{Month: k.Month, Revision: k.Revision, From: k.Month, To: next}
 }
 
 // At returns the quantity of a line from the start of its window until a time. Only gauges and
 // intervals grow.
-func (l *Line) At(nanos int64, w plan.Window) *big.Int {
+func (l *Line) At(nanos int64, w priceplan.Window) *big.Int {
 	return new(big.Int).Add(l.Quantity, LevelOver(l.Rate, w.From, min(max(nanos, l.Until), w.To)))
 }
 
 // WindowOf returns the window of a line.
-func WindowOf(versions plan.Versions, k *LineKey) plan.Window {
+func WindowOf(versions priceplan.Versions, k *LineKey) priceplan.Window {
 	for _, w := range versions.Windows(k.Metric, k.Month) {
 		if w.Revision == k.Revision {
 			return w

@@ -4,7 +4,7 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -28,7 +28,7 @@ func (c *CorrectedUsage) fields(f kv.Fields) kv.Fields {
 
 // CountCorrected updates the corrected usage of a paid record's lines. operation is schema.Add to add the record, or
 // schema.Sub to take it back.
-func CountCorrected(tx *command.Tx, r *Record, corrections plan.Corrections, operation func(a, b *big.Int) *big.Int) {
+func CountCorrected(tx *command.Tx, r *Record, corrections priceplan.Corrections, operation func(a, b *big.Int) *big.Int) {
 	if len(corrections) == 0 {
 		return
 	}
@@ -37,9 +37,9 @@ func CountCorrected(tx *command.Tx, r *Record, corrections plan.Corrections, ope
 	if r.Month != 0 {
 		key.Late, _ = calendar.Month(r.Key.End)
 	}
-	version := plan.VersionByID(tx, plan.ID{Resource: s.Resource, Name: s.Plan, Version: r.Version})
+	version := priceplan.VersionByID(tx, priceplan.ID{Resource: s.Resource, Name: s.Plan, Version: r.Version})
 	for _, c := range corrections {
-		i := slices.IndexFunc(version.Metrics, func(m plan.Metric) bool { return m.Name == c.Metric })
+		i := slices.IndexFunc(version.Metrics, func(m priceplan.Metric) bool { return m.Name == c.Metric })
 		if i < 0 {
 			continue
 		}
@@ -51,7 +51,7 @@ func CountCorrected(tx *command.Tx, r *Record, corrections plan.Corrections, ope
 	}
 }
 
-func (l *Line) addCorrected(c plan.Correction, quantity *big.Int) {
+func (l *Line) addCorrected(c priceplan.Correction, quantity *big.Int) {
 	l.Corrected = slices.Clone(l.Corrected)
 	i := slices.IndexFunc(l.Corrected, func(part CorrectedUsage) bool { return part.Asset == c.Asset })
 	if i < 0 {
@@ -65,12 +65,12 @@ func (l *Line) addCorrected(c plan.Correction, quantity *big.Int) {
 
 // PaidCost returns the cost of a paid line, in whole units of the asset. Usage keeps the price at which it was bought,
 // so for the corrected usage, the amount in Priced replaces the cost at the plan's price.
-func (l *Line) PaidCost(version *plan.Version, tariff plan.Tariff) *big.Rat {
+func (l *Line) PaidCost(version *priceplan.Version, tariff priceplan.Tariff) *big.Rat {
 	m := version.Metric(l.Key.Metric).ForClass(tariff.Class)
 	cost := version.Price(m, tariff.Asset, l.Quantity)
 	for _, part := range l.Corrected {
 		if part.Asset == tariff.Asset {
-			divisor := new(big.Int).Mul(m.Divisor(version.Digits), schema.Pow10(plan.PriceScale))
+			divisor := new(big.Int).Mul(m.Divisor(version.Digits), schema.Pow10(priceplan.PriceScale))
 			cost.Sub(cost, version.Price(m, tariff.Asset, part.Quantity))
 			cost.Add(cost, new(big.Rat).SetFrac(part.Priced, divisor))
 		}

@@ -4,7 +4,7 @@ import (
 	"math"
 	"math/big"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -23,12 +23,12 @@ const costOfPricing = 30
 // LineUsage is a line of a bill, with the plan and the metric that price it.
 type LineUsage struct {
 	Line
-	Plan   *plan.Version
-	Metric *plan.Metric
+	Plan   *priceplan.Version
+	Metric *priceplan.Metric
 }
 
 // LineUsages returns the lines of the bill, with their quantities at a time.
-func (b *Bill) LineUsages(r kv.Reader, versions plan.Versions, at int64) (list []LineUsage) {
+func (b *Bill) LineUsages(r kv.Reader, versions priceplan.Versions, at int64) (list []LineUsage) {
 	// Lines are ordered by metric and then newest first. Each iteration seeks to the newest line of the next metric.
 	for name := ""; ; {
 		k := LineKey{ProjectPlanKey: b.Key.ProjectPlanKey, Metric: name, Month: math.MaxInt64, Revision: math.MaxUint32}
@@ -45,7 +45,7 @@ func (b *Bill) LineUsages(r kv.Reader, versions plan.Versions, at int64) (list [
 			list = append(list, LineUsage{l, version, m})
 		}
 		// A gauge can accrue in a month that has no stored line, so its lines are derived from the month's windows.
-		if _, m := versions.Revision(l.Key.Metric, l.Key.Revision); m.Function == plan.Gauge {
+		if _, m := versions.Revision(l.Key.Metric, l.Key.Revision); m.Function == priceplan.Gauge {
 			for _, w := range versions.Windows(k.Metric, b.Key.Month) {
 				l := GaugeLine(r, k, w)
 				l.Quantity = l.At(at, w)
@@ -62,7 +62,7 @@ func (b *Bill) LineUsages(r kv.Reader, versions plan.Versions, at int64) (list [
 				l.Quantity = l.At(at, l.Key.MonthWindow())
 				_, m := versions.Revision(l.Key.Metric, l.Key.Revision)
 				l.Quantity = AdjustedQuantity(r, &l.Key, m, l.Quantity)
-				if m.Function == plan.Interval && l.Quantity.Sign() < 0 && system.CurrentFormat(r) >= 3 {
+				if m.Function == priceplan.Interval && l.Quantity.Sign() < 0 && system.CurrentFormat(r) >= 3 {
 					l.Quantity = new(big.Int) // a stop without its start earns no credit
 				}
 				add(l)
@@ -81,12 +81,12 @@ func FirstLine(r kv.Reader, k LineKey) (l Line, ok bool) {
 
 // Amount is what the line costs, rounded down to the minor unit of the asset.
 func (u *LineUsage) Amount(asset string) *big.Int {
-	return plan.Round(u.Plan.InMinorUnits(asset, u.Plan.Price(u.Metric, asset, u.Quantity)), plan.Down)
+	return priceplan.Round(u.Plan.InMinorUnits(asset, u.Plan.Price(u.Metric, asset, u.Quantity)), priceplan.Down)
 }
 
 // runs reports whether a gauge of the bill's plan is still accruing. If inMonth is set, it also considers intervals,
 // which stop accruing at the end of their month.
-func (b *Bill) runs(r kv.Reader, versions plan.Versions, inMonth bool) bool {
+func (b *Bill) runs(r kv.Reader, versions priceplan.Versions, inMonth bool) bool {
 	// Each iteration checks the newest line of one metric, and then seeks to the next metric.
 	for name := ""; ; {
 		newest := LineKey{ProjectPlanKey: b.Key.ProjectPlanKey, Metric: name, Month: math.MaxInt64, Revision: math.MaxUint32}
@@ -95,7 +95,7 @@ func (b *Bill) runs(r kv.Reader, versions plan.Versions, inMonth bool) bool {
 			return false
 		}
 		_, m := versions.Revision(l.Key.Metric, l.Key.Revision)
-		if l.Rate.Sign() != 0 && (inMonth || m.Function == plan.Gauge) {
+		if l.Rate.Sign() != 0 && (inMonth || m.Function == priceplan.Gauge) {
 			return true
 		}
 		name = l.Key.Metric + "\x01"
@@ -117,27 +117,27 @@ func FirstCurrency(lines []LineUsage) (asset string, scale uint8) {
 func (u *LineUsage) ID() LineID { return LineID{u.Key.Metric, u.Key.Revision, u.Key.Late} }
 
 // CostOf returns what a quantity of the line costs, rounded down to the minor unit of the asset. It computes the same
-// price as plan.Version.Price, but avoids big.Rat, which takes several times as long.
-func (u *LineUsage) CostOf(quantity *big.Int, tariff plan.Tariff) *big.Int {
+// price as priceplan.Version.Price, but avoids big.Rat, which takes several times as long.
+func (u *LineUsage) CostOf(quantity *big.Int, tariff priceplan.Tariff) *big.Int {
 	price, divisor := u.UnitCost(tariff)
 	return schema.MulDiv(quantity, price, divisor)
 }
 
 // UnitCost returns the cost of a quantity of 1, in minor units, as a fraction.
-func (u *LineUsage) UnitCost(tariff plan.Tariff) (price, divisor *big.Int) {
+func (u *LineUsage) UnitCost(tariff priceplan.Tariff) (price, divisor *big.Int) {
 	price = u.Metric.ForClass(tariff.Class).UnitPrice(tariff.Asset).Big()
 	if i := u.Plan.RevenueIn(tariff.Asset); i >= 0 {
 		price.Mul(price, schema.Pow10(int(u.Plan.Revenue[i].Scale)))
 	}
 	divisor = u.Metric.Divisor(u.Plan.Digits)
-	return price, divisor.Mul(divisor, schema.Pow10(plan.PriceScale))
+	return price, divisor.Mul(divisor, schema.Pow10(priceplan.PriceScale))
 }
 
 // CheckStopped refuses to remove the project or resource p while the bill's usage is still accruing, because nobody
 // could report the end of that usage afterwards.
 func (b *Bill) CheckStopped(tx *command.Tx, p path.Path) error {
 	_, monthEnd := calendar.Month(b.Key.Month)
-	if !b.runs(tx, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time < monthEnd) {
+	if !b.runs(tx, priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time < monthEnd) {
 		return nil
 	}
 	return fault.Conflict.New(`%s is still using %s under plan %s: stop its instances first (see "acquired usage running")`,

@@ -5,7 +5,7 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -34,7 +34,7 @@ func (m *Movement) fields(f kv.Fields) kv.Fields {
 	return f.Int(&m.Day).With(m.Payer.Fields, m.Payee.Fields).Text(&m.Asset).Bool(&m.IsRefund).Amount(&m.Amount)
 }
 
-func movementOf(versions plan.Versions, p ledger.Payment) Movement {
+func movementOf(versions priceplan.Versions, p ledger.Payment) Movement {
 	m := Movement{Day: startOfDay(p.Time), Asset: p.Asset, IsRefund: IsRefund(versions, p), Amount: p.Amount}
 	if m.IsRefund {
 		m.Payer, m.Payee = project.Paying{ID: p.CreditID, Path: p.Credit}, p.DebitID
@@ -85,7 +85,7 @@ var dailyMovements = kv.NewTable(&schema.Tables, "usage/daily_movement", (*dayOf
 func (b *Bill) NextStep() string { return b.StepName(b.Steps + 1) }
 
 // CountStep records that the payment or refund with the id NextStep has been made. The caller stores the bill.
-func (b *Bill) CountStep(tx *command.Tx, versions plan.Versions) {
+func (b *Bill) CountStep(tx *command.Tx, versions priceplan.Versions) {
 	key := dayKey{b.Key, startOfDay(tx.Time)}
 	today, _ := dailyMovements.Get(tx, key)
 	today.key = key
@@ -118,7 +118,7 @@ func NetPayments(r kv.Reader, key schema.BillKey, asset string) *big.Int {
 // Movements returns the bill's payments and refunds, oldest first.
 func (b *Bill) Movements(r kv.Reader) iter.Seq[Movement] {
 	return func(yield func(Movement) bool) {
-		versions := plan.VersionsOf(r, b.Key.Resource, b.Key.Plan)
+		versions := priceplan.VersionsOf(r, b.Key.Resource, b.Key.Plan)
 		// The oldest steps are not in the daily totals, so they are read from the ledger.
 		for step := range b.Steps - b.summedSteps {
 			for _, p := range ledger.PaymentsOf(r, b.StepName(step+1)) {

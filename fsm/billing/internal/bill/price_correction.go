@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -12,9 +12,9 @@ import (
 
 // PricedMetric returns a revision of a metric, and the plan version that introduced it. If an administrator has
 // corrected the prices for the project's usage of the month, the returned metric has the corrected prices.
-func PricedMetric(r kv.Reader, versions plan.Versions, project uint64, name string, revision uint32, month int64) (*plan.Version, *plan.Metric) {
+func PricedMetric(r kv.Reader, versions priceplan.Versions, project uint64, name string, revision uint32, month int64) (*priceplan.Version, *priceplan.Metric) {
 	version, m := versions.Revision(name, revision)
-	if p := correctedPriceFor(r, project, plan.PriceKey{Revision: version.ID, Metric: name, Month: month}); p != nil {
+	if p := correctedPriceFor(r, project, priceplan.PriceKey{Revision: version.ID, Metric: name, Month: month}); p != nil {
 		corrected := *m
 		corrected.Prices = p.Prices
 		m = &corrected
@@ -49,19 +49,19 @@ var (
 	Repricings = kv.NewTable(&schema.Tables, "usage/repricing", (*Repricing).fields,
 		func(j Repricing) schema.NodeID { return schema.NodeID(j.Resource) }, kv.Resident)
 
-	// PendingPrices are the new prices of the repricings. They move to plan.CorrectedPrices with the last step.
-	PendingPrices = kv.NewTable(&schema.Tables, "usage/pending_price", (*plan.CorrectedPrice).Fields,
-		func(p plan.CorrectedPrice) plan.PriceKey { return p.Key }, kv.Resident)
+	// PendingPrices are the new prices of the repricings. They move to priceplan.CorrectedPrices with the last step.
+	PendingPrices = kv.NewTable(&schema.Tables, "usage/pending_price", (*priceplan.CorrectedPrice).Fields,
+		func(p priceplan.CorrectedPrice) priceplan.PriceKey { return p.Key }, kv.Resident)
 )
 
 // correctedPriceFor returns the corrected price that applies to a project, or nil.
-func correctedPriceFor(r kv.Reader, project uint64, key plan.PriceKey) *plan.CorrectedPrice {
+func correctedPriceFor(r kv.Reader, project uint64, key priceplan.PriceKey) *priceplan.CorrectedPrice {
 	if job := Repricings.Ref(r, schema.NodeID(key.Revision.Resource)); job != nil && project < job.Next {
 		if p := PendingPrices.Ref(r, key); p != nil {
 			return p
 		}
 	}
-	return plan.CorrectedPrices.Ref(r, key)
+	return priceplan.CorrectedPrices.Ref(r, key)
 }
 
 // Lines returns the lines of the resource, for the projects that still have the old price.
@@ -71,11 +71,11 @@ func (job *Repricing) Lines(r kv.Reader) iter.Seq[Line] {
 
 // Finish makes the new prices apply to all projects.
 func (job *Repricing) Finish(tx *command.Tx) {
-	first := plan.PriceKey{Revision: plan.ID{Resource: job.Resource}}
-	end := plan.PriceKey{Revision: plan.ID{Resource: job.Resource + 1}}
+	first := priceplan.PriceKey{Revision: priceplan.ID{Resource: job.Resource}}
+	end := priceplan.PriceKey{Revision: priceplan.ID{Resource: job.Resource + 1}}
 	for _, p := range slices.Collect(PendingPrices.Between(tx, first, end)) {
 		PendingPrices.Delete(tx.Tx, p.Key)
-		plan.CorrectedPrices.Put(tx.Tx, p)
+		priceplan.CorrectedPrices.Put(tx.Tx, p)
 	}
 	Repricings.Delete(tx.Tx, schema.NodeID(job.Resource))
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/ledger"
 )
@@ -30,7 +30,7 @@ func (b *Bill) Purpose(refund bool) string {
 // IsRefund reports whether a ledger entry of a bill of this plan is a refund. It relies on the entry's description,
 // which an erasure of personal data may have changed, so the entry must be new or from before format 5. For other
 // entries, use Bill.Movements.
-func IsRefund(versions plan.Versions, p ledger.Payment) bool {
+func IsRefund(versions priceplan.Versions, p ledger.Payment) bool {
 	if p.Description != "" { // since format 3
 		return strings.HasPrefix(p.Description, refundPrefix)
 	}

@@ -5,7 +5,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -202,7 +202,7 @@ func (r *Record) BillMonth() int64 {
 func (r *Record) Used() schema.TimeRange { return schema.TimeRange{First: r.Start, Last: r.Key.End} }
 
 // LineOf returns the line on which a record's quantity of a metric is billed.
-func (r *Record) LineOf(m *plan.Metric) LineID {
+func (r *Record) LineOf(m *priceplan.Metric) LineID {
 	line := LineID{Metric: m.Name, Revision: m.Revision}
 	if r.Month != 0 {
 		line.Late, _ = calendar.Month(r.Key.End)
@@ -211,7 +211,7 @@ func (r *Record) LineOf(m *plan.Metric) LineID {
 }
 
 // JoinsPart reports whether the record has a sum or a max that is counted.
-func (r *Record) JoinsPart(version *plan.Version) bool {
+func (r *Record) JoinsPart(version *priceplan.Version) bool {
 	for i := range version.Metrics {
 		if r.Counts(&version.Metrics[i], i) {
 			return true
@@ -222,7 +222,7 @@ func (r *Record) JoinsPart(version *plan.Version) bool {
 
 // Counts reports whether m, the ith metric of the record's plan, is a sum or a max that goes on the bill. A backdated
 // record's metric counts only if its quantity is not 0.
-func (r *Record) Counts(m *plan.Metric, i int) bool {
+func (r *Record) Counts(m *priceplan.Metric, i int) bool {
 	return !m.IsContinuous() && (!r.Backdated || r.Quantities[i].Sign() != 0)
 }
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -30,8 +30,8 @@ func (r *Record) SentByCaller(v *command.ReadView) bool {
 
 // Describe returns the record as the API shows it.
 func (r *Record) Describe(v kv.Reader, s *Series, names *acl.Names) *pb.CountedUsage {
-	planName := strings.TrimSuffix(s.Plan, plan.UnchargedSuffix)
-	version := plan.VersionByID(v, plan.ID{Resource: s.Resource, Name: planName, Version: r.Version})
+	planName := strings.TrimSuffix(s.Plan, priceplan.UnchargedSuffix)
+	version := priceplan.VersionByID(v, priceplan.ID{Resource: s.Resource, Name: planName, Version: r.Version})
 	shown := &pb.CountedUsage{
 		Source: names.In(r.Source), Id: r.ID, Project: string(s.ProjectPath),
 		Resource: names.Of(s.ResourcePath), Plan: s.Plan, Version: version.VersionNumber(),

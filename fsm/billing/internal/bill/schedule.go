@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -36,7 +36,7 @@ type Outcome struct {
 
 // ScheduleAfter stores a bill that was just settled, with the time of its next settlement. It also creates the next
 // month's bill if a gauge has run into that month.
-func (b *Bill) ScheduleAfter(tx *command.Tx, versions plan.Versions, outcome Outcome) {
+func (b *Bill) ScheduleAfter(tx *command.Tx, versions priceplan.Versions, outcome Outcome) {
 	// The bill of a removed project is retried only if it still owes a refund.
 	if !schema.IsSameNode(tx, b.ProjectPath, b.Key.Project) {
 		var next int64
@@ -56,7 +56,7 @@ func (b *Bill) ScheduleAfter(tx *command.Tx, versions plan.Versions, outcome Out
 }
 
 // nextSettlement returns when to settle the bill again, or 0 if that is not needed until more usage is counted.
-func (b *Bill) nextSettlement(tx *command.Tx, versions plan.Versions, outcome Outcome) int64 {
+func (b *Bill) nextSettlement(tx *command.Tx, versions priceplan.Versions, outcome Outcome) int64 {
 	start, end := calendar.Month(b.Key.Month)
 	closes := schema.ClosesAt(tx, start)
 	isBalanced := len(outcome.Debts) == 0 && !outcome.OwesRefund && !outcome.IsNegative
@@ -76,7 +76,7 @@ func (b *Bill) nextSettlement(tx *command.Tx, versions plan.Versions, outcome Ou
 }
 
 // OpenNext creates the bill of the following month if a gauge ran into it, and returns its key.
-func (b *Bill) OpenNext(tx *command.Tx, versions plan.Versions) (key schema.BillKey, opened bool) {
+func (b *Bill) OpenNext(tx *command.Tx, versions priceplan.Versions) (key schema.BillKey, opened bool) {
 	_, monthEnd := calendar.Month(b.Key.Month)
 	next := Bill{Key: schema.BillKey{Month: monthEnd, ProjectPlanKey: b.Key.ProjectPlanKey}, Paths: b.Paths}
 	if tx.Time < monthEnd || Table.Ref(tx, next.Key) != nil {

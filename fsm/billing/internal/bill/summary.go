@@ -4,7 +4,7 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
@@ -55,7 +55,7 @@ func (s *Summary) BalanceIn(asset string) *Balance {
 type Charge struct {
 	Item
 	// Tariff is the asset and class of the price. It has the asset even if the usage is not charged.
-	plan.Tariff
+	priceplan.Tariff
 	Uncharged bool
 }
 

@@ -3,7 +3,7 @@ package bill
 import (
 	"math/big"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -73,4 +73,6 @@ func (t *Total) AtMonth(nanos int64) *big.Int {
 
 // IsLateMax reports whether a quantity is a max that was reported late. The month in which it counts
 // depends on the order in which the records arrived.
-func IsLateMax(m *plan.Metric, late int64) bool { return m.Function == plan.Maximum && late != 0 }
+func IsLateMax(m *priceplan.Metric, late int64) bool {
+	return m.Function == priceplan.Maximum && late != 0
+}

@@ -8,8 +8,8 @@ import (
 	"acquired/fsm/billing/internal/format4"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -23,12 +23,12 @@ import (
 // and a payer). Each part becomes one Undivided item: an item whose usage is not yet assigned to days.
 
 // IsPending reports whether a bill has yet to be converted.
-func IsPending(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64) bool {
+func IsPending(r kv.Reader, row *bill.Bill, versions priceplan.Versions, now int64) bool {
 	return !isFinished(r) && !item.HasHeader(r, row.Key) && format4.HasState(r, row, versions, now)
 }
 
 // Ensure converts a bill unless that has been done. It must be called before the bill or its lines change.
-func Ensure(tx *command.Tx, key schema.BillKey, paths schema.Paths, versions plan.Versions) {
+func Ensure(tx *command.Tx, key schema.BillKey, paths schema.Paths, versions priceplan.Versions) {
 	if isFinished(tx) {
 		return
 	}

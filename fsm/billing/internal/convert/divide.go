@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/format4"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -25,7 +25,7 @@ type division struct {
 }
 
 // Divide performs one step of dividing a converted bill by days, and reports whether the division is complete.
-func Divide(tx *command.Tx, row *bill.Bill, versions plan.Versions) (finished bool) {
+func Divide(tx *command.Tx, row *bill.Bill, versions priceplan.Versions) (finished bool) {
 	if !item.HeaderOf(tx, row.Key).IsDividing {
 		return true
 	}
@@ -85,10 +85,10 @@ func (d *division) moveRecord(r *bill.Record, series *bill.Series) {
 	for i := range version.Metrics {
 		m, quantity := &version.Metrics[i], r.Quantities[i]
 		switch {
-		case m.Function == plan.Interval && r.Month == 0:
+		case m.Function == priceplan.Interval && r.Month == 0:
 			d.moveInterval(r.LineOf(m), schema.Sub(quantity, r.Quantities[version.BeforeIndex(i)]), r.Start)
 		case m.IsContinuous() || !r.JoinsPart(version):
-		case m.Function == plan.Sum:
+		case m.Function == priceplan.Sum:
 			d.moveQuantity(d.itemOf(r), r.LineOf(m), quantity)
 		default:
 			d.moveMaximum(r, item.Maximum{Line: r.LineOf(m), Instance: series.InstanceHash()}, quantity)
@@ -133,7 +133,7 @@ func (d *division) moveInterval(line bill.LineID, level *big.Int, from int64) {
 
 func (d *division) moveGauges() {
 	for _, line := range d.Lines {
-		if line.Metric.Function != plan.Gauge || len(d.Stretches) == 0 {
+		if line.Metric.Function != priceplan.Gauge || len(d.Stretches) == 0 {
 			continue
 		}
 		accrued := append(d.AccruedBefore(&line, d.Stretches), line.Quantity)

@@ -3,7 +3,7 @@ package convert
 import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/facts"
@@ -56,7 +56,7 @@ func Continue(tx *command.Tx) (finished bool) {
 			break
 		}
 		p.next = row.Key
-		versions := plan.VersionsOf(tx, row.Key.Resource, row.Key.Plan)
+		versions := priceplan.VersionsOf(tx, row.Key.Resource, row.Key.Plan)
 		Ensure(tx, row.Key, row.Paths, versions)
 		if Divide(tx, &row, versions) {
 			// Move the cursor just past this bill. The byte sorts before every character of a plan name.

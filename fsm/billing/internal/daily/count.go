@@ -4,7 +4,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -54,7 +54,7 @@ func (w *Writer) Flush(tx *command.Tx) {
 }
 
 // Add sets the person of a record, and adds the record to the sums. The caller stores it.
-func (w *Writer) Add(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record, person tree.Ref) {
+func (w *Writer) Add(tx *command.Tx, s *bill.Series, version *priceplan.Version, r *bill.Record, person tree.Ref) {
 	r.Person = person.NodeID
 	consumer := w.storeConsumer(tx, s, r)
 	consumerRow := w.loadRow(tx, rowID{Rows, Key{Group: groupOf(s, r), Consumer: consumer}})
@@ -74,7 +74,7 @@ func (w *Writer) Add(tx *command.Tx, s *bill.Series, version *plan.Version, r *b
 }
 
 // Subtract takes a record that was added out of the sums.
-func (w *Writer) Subtract(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record) {
+func (w *Writer) Subtract(tx *command.Tx, s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	c := changeOf(version, r, &w.scratch)
 	c.subtract = true
 	isEmptied := false
@@ -138,9 +138,9 @@ func (row *changedRow) store(tx *command.Tx) {
 
 // HasSums reports whether the plan has a metric that is added up. Records of other plans only report
 // levels, and are not added.
-func HasSums(version *plan.Version) bool {
+func HasSums(version *priceplan.Version) bool {
 	for i := range version.Metrics {
-		if version.Metrics[i].Function == plan.Sum {
+		if version.Metrics[i].Function == priceplan.Sum {
 			return true
 		}
 	}
@@ -156,10 +156,10 @@ func groupOf(s *bill.Series, r *bill.Record) Group {
 }
 
 // changeOf returns the change that adds a record.
-func changeOf(version *plan.Version, r *bill.Record, scratch *big.Int) change {
+func changeOf(version *priceplan.Version, r *bill.Record, scratch *big.Int) change {
 	quantities := make([]*big.Int, 0, len(version.Metrics))
 	for i := range version.Metrics {
-		if version.Metrics[i].Function == plan.Sum {
+		if version.Metrics[i].Function == priceplan.Sum {
 			quantities = append(quantities, r.Quantities[i])
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 )
@@ -32,9 +32,9 @@ func billOf(l *bill.Line) schema.BillKey {
 // differsFromSums reports whether the quantity of a bill's line differs from the quantity that the daily sums add up
 // to. It returns false unless the line's metric is a sum, because the daily sums cover no other metrics.
 func differsFromSums(r kv.Reader, l *bill.Line) bool {
-	versions := plan.VersionsOf(r, l.Key.Resource, l.Key.Plan)
+	versions := priceplan.VersionsOf(r, l.Key.Resource, l.Key.Plan)
 	_, metric := versions.Revision(l.Key.Metric, l.Key.Revision)
-	if metric.Function != plan.Sum {
+	if metric.Function != priceplan.Sum {
 		return false
 	}
 	from := firstKey(schema.MonthFirstKey(billOf(l)))

@@ -3,7 +3,7 @@ package daily
 import (
 	"acquired/fsm/acl/past"
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
@@ -62,7 +62,7 @@ type oldUsage struct {
 func oldUsageOf(r kv.Reader, s *bill.Series, record *bill.Record) oldUsage {
 	progress := backfills.Ref(r, theBackfill)
 	switch {
-	case plan.IsUncharged(s.Plan):
+	case priceplan.IsUncharged(s.Plan):
 	case progress == nil || progress.isOld(record.Key.ID):
 		return oldUsage{index: record.Key.ID.Index, first: record.Counted, last: record.Counted}
 	// A moved Slurm job has a new record id, which does not tell its age, so the label's old usage applies.

@@ -5,7 +5,7 @@ import (
 
 	"acquired/fsm/acl/past"
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -60,7 +60,7 @@ func ownsRow(r kv.Reader, p *personal.Person, row *Row) bool {
 func exportRow(r kv.Reader, _ *personal.Person, row *Row, out *personal.Record) {
 	line, _ := bill.FirstLine(r, bill.LineKey{ProjectPlanKey: row.Key.ProjectPlanKey, Month: schema.MaxTime})
 	out.Path("project", line.ProjectPath).Path("resource", line.ResourcePath).Text("plan", row.Key.Plan)
-	version := &plan.VersionsOf(r, row.Key.Resource, row.Key.Plan)[row.Key.Version-1]
+	version := &priceplan.VersionsOf(r, row.Key.Resource, row.Key.Plan)[row.Key.Version-1]
 	metrics := Metrics(version)
 	for day, sum := range row.Days() {
 		out.Text("day", schema.DayName(day)).Number("records", sum.Records)

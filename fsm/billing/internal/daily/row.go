@@ -5,7 +5,7 @@ import (
 	"math"
 	"math/big"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -97,9 +97,9 @@ type Sum struct {
 }
 
 // Metrics returns the metrics of a plan that are added up.
-func Metrics(version *plan.Version) (metrics []*plan.Metric) {
+func Metrics(version *priceplan.Version) (metrics []*priceplan.Metric) {
 	for i := range version.Metrics {
-		if version.Metrics[i].Function == plan.Sum {
+		if version.Metrics[i].Function == priceplan.Sum {
 			metrics = append(metrics, &version.Metrics[i])
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
@@ -16,7 +16,7 @@ import (
 type Verifier struct{ rows map[rowID]Row }
 
 // Add adds a counted record, unless it still waits for the backfill.
-func (v *Verifier) Add(r kv.Reader, s *bill.Series, version *plan.Version, record *bill.Record) {
+func (v *Verifier) Add(r kv.Reader, s *bill.Series, version *priceplan.Version, record *bill.Record) {
 	if !HasSums(version) || !Has(r, record.Key) {
 		return
 	}

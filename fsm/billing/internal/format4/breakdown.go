@@ -7,7 +7,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/facts"
@@ -202,7 +202,7 @@ func (p *FundedPart) PaidByShare() (paid schema.Amounts) {
 }
 
 // OnlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one.
-func (b *Breakdown) OnlyTariff() (only plan.Tariff, ok bool) {
+func (b *Breakdown) OnlyTariff() (only priceplan.Tariff, ok bool) {
 	if _, end := calendar.Month(b.Key.Month); len(b.Parts) == 0 || len(b.Segments) > 0 && b.Sealed < end {
 		return only, false
 	}
@@ -221,16 +221,16 @@ func (b *Breakdown) HasUncharged() bool {
 }
 
 // HasLinesOf reports whether the part already has a quantity for each sum and max of a record.
-func (p *FundedPart) HasLinesOf(r *bill.Record, version *plan.Version) bool {
-	return !slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return !m.IsContinuous() && p.position(r.LineOf(&m)) < 0 })
+func (p *FundedPart) HasLinesOf(r *bill.Record, version *priceplan.Version) bool {
+	return !slices.ContainsFunc(version.Metrics, func(m priceplan.Metric) bool { return !m.IsContinuous() && p.position(r.LineOf(&m)) < 0 })
 }
 
 // AddRecord adds to a record's part by how much it raised a sum or a max. A max belongs to the first
 // usage that reached it, so a record that is earlier than that of another part makes the maxima stale.
-func (b *Breakdown) AddRecord(r *bill.Record, m *plan.Metric, raised *big.Int, merged bool) {
+func (b *Breakdown) AddRecord(r *bill.Record, m *priceplan.Metric, raised *big.Int, merged bool) {
 	b.Parts[r.Part].add(r.LineOf(m), raised)
 	for i := range b.Parts {
-		if m.Function == plan.Maximum && i != int(r.Part) && (merged || b.Parts[i].Used.Last > r.Key.End) {
+		if m.Function == priceplan.Maximum && i != int(r.Part) && (merged || b.Parts[i].Used.Last > r.Key.End) {
 			b.StaleMaxima = true
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/money"
@@ -354,7 +354,7 @@ func (st *State) unpaidRange(i int) schema.TimeRange {
 
 // Settle settles a bill, and reports whether something is still due.
 func Settle(tx *command.Tx, b *bill.Bill) (unpaid bool) {
-	st := Evaluate(tx, b, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
+	st := Evaluate(tx, b, priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
 	st.Reconcile(tx)
 	st.Finish(tx)
 	return len(st.Debts()) > 0

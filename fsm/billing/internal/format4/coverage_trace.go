@@ -7,7 +7,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/project"
@@ -109,7 +109,7 @@ func (st *State) usageSpans(i int, partial []DatedAccounts, list []bill.Record) 
 			_, m := st.Versions.Revision(line.Metric, line.Revision)
 			add(usageSpan{
 				used:   schema.TimeRange{First: r.Start, Last: max(r.Key.End, st.Bill.Key.Month)},
-				leaves: r.Void.When != 0 && m.Function == plan.Sum,
+				leaves: r.Void.When != 0 && m.Function == priceplan.Sum,
 			}, line, n)
 		}
 	})

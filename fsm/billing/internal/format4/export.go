@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 )
@@ -13,7 +13,7 @@ import (
 // This file shows a bill to package convert.
 
 // HasState reports whether a bill has usage or payments that only this package can read.
-func HasState(r kv.Reader, b *bill.Bill, versions plan.Versions, now int64) bool {
+func HasState(r kv.Reader, b *bill.Bill, versions priceplan.Versions, now int64) bool {
 	if Breakdowns.Ref(r, b.Key) != nil {
 		return true
 	}

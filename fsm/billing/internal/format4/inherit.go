@@ -5,7 +5,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/path"
@@ -62,7 +62,7 @@ func (st *State) inheritedUntil() int64 {
 
 func (p *FundedPart) inheritPayments(st *State, old *bill.Bill) {
 	p.Inherited = true
-	p.Funds = funds.Snapshot{Project: st.ancestor(old.Of), Tariff: plan.Tariff{Asset: old.Payer.Asset}, Scale: old.Payer.Scale, Budget: old.Payer.MonthlyBudget}
+	p.Funds = funds.Snapshot{Project: st.ancestor(old.Of), Tariff: priceplan.Tariff{Asset: old.Payer.Asset}, Scale: old.Payer.Scale, Budget: old.Payer.MonthlyBudget}
 	if st.keepsPayer(old) {
 		p.Funds.Accounts = old.Payer.Accounts
 	}

@@ -7,7 +7,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 	"acquired/proto/fault"
@@ -72,8 +72,8 @@ func byArrival(a, b bill.Record) int {
 }
 
 // metricIndex returns that of a line's metric in the plan, or -1.
-func metricIndex(version *plan.Version, line bill.LineID) int {
-	return slices.IndexFunc(version.Metrics, func(m plan.Metric) bool { return m.Name == line.Metric && m.Revision == line.Revision })
+func metricIndex(version *priceplan.Version, line bill.LineID) int {
+	return slices.IndexFunc(version.Metrics, func(m priceplan.Metric) bool { return m.Name == line.Metric && m.Revision == line.Revision })
 }
 
 // eachIncrease calls add with what each record adds to each sum and max, in the order of the list.
@@ -86,7 +86,7 @@ func (st *State) eachIncrease(list []bill.Record, add func(r *bill.Record, line 
 		for j := range version.Metrics {
 			switch m, n := &version.Metrics[j], r.Quantities[j]; {
 			case m.IsContinuous() || r.Backdated && n.Sign() == 0:
-			case m.Function == plan.Maximum:
+			case m.Function == priceplan.Maximum:
 				add(r, r.LineOf(m), schema.OrZero(raises[recordMetric{r.Key, j}]))
 			default:
 				add(r, r.LineOf(m), n)
@@ -123,7 +123,7 @@ func (st *State) raises(list []bill.Record) map[recordMetric]*big.Int {
 		version := &st.Versions[r.Version-1]
 		for j := range version.Metrics {
 			m := &version.Metrics[j]
-			if m.Function != plan.Maximum || r.Month != 0 {
+			if m.Function != priceplan.Maximum || r.Month != 0 {
 				continue
 			}
 			key := instanceLine{instance: names[r.Series], LineID: r.LineOf(m)}
@@ -148,7 +148,7 @@ func (st *State) recount(list []bill.Record) {
 }
 
 // costOf returns what some quantities cost in a tariff.
-func (st *State) costOf(usage *FundedPart, in plan.Tariff) *big.Int {
+func (st *State) costOf(usage *FundedPart, in priceplan.Tariff) *big.Int {
 	cost := new(big.Int)
 	for _, s := range st.Lines {
 		if i := usage.position(s.ID()); i >= 0 {
@@ -176,7 +176,7 @@ func (st *State) TakeBack(voided []bill.Record) error {
 	for _, r := range voided {
 		version := &st.Versions[r.Version-1]
 		for i := range version.Metrics {
-			if m := &version.Metrics[i]; m.Function == plan.Sum && r.Quantities[i].Sign() != 0 {
+			if m := &version.Metrics[i]; m.Function == priceplan.Sum && r.Quantities[i].Sign() != 0 {
 				st.Parts[r.Part].add(r.LineOf(m), schema.Sub(nil, r.Quantities[i]))
 			}
 		}
@@ -222,7 +222,7 @@ func (st *State) removePaymentsFor(i int, list []bill.Record) {
 			return
 		}
 		_, m := st.Versions.Revision(line.Metric, line.Revision)
-		if isVoided := r.Void.When != 0 && m.Function == plan.Sum; isVoided != inStretch {
+		if isVoided := r.Void.When != 0 && m.Function == priceplan.Sum; isVoided != inStretch {
 			bounds, inStretch = append(bounds, st.costOf(&counted, p.Funds.Tariff)), isVoided
 		}
 		counted.add(line, n)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 )
 
@@ -28,7 +28,7 @@ func (st *State) continuousLines() (list []*bill.LineUsage) {
 
 func (st *State) hasAccrued() bool {
 	return slices.ContainsFunc(st.continuousLines(), func(s *bill.LineUsage) bool {
-		return s.Metric.Function == plan.Interval || s.Quantity.Sign() != 0 || s.Rate.Sign() != 0
+		return s.Metric.Function == priceplan.Interval || s.Quantity.Sign() != 0 || s.Rate.Sign() != 0
 	})
 }
 
@@ -89,7 +89,7 @@ func (b *Breakdown) widenLastPart(last int64) {
 // accruedUntil returns the quantity of a gauge or an interval from the start of its line until a time.
 func (st *State) accruedUntil(s *bill.LineUsage, at int64) *big.Int {
 	w := s.Key.MonthWindow()
-	if s.Metric.Function == plan.Gauge {
+	if s.Metric.Function == priceplan.Gauge {
 		w = bill.WindowOf(st.Versions, &s.Key)
 	}
 	switch {
@@ -98,7 +98,7 @@ func (st *State) accruedUntil(s *bill.LineUsage, at int64) *big.Int {
 	case at >= s.Until: // the rate has been the same since
 		grownUntil := min(max(st.Now, s.Until), w.To)
 		return schema.Sub(s.Quantity, bill.LevelOver(s.Rate, at, grownUntil))
-	case s.Metric.Function == plan.Gauge:
+	case s.Metric.Function == priceplan.Gauge:
 		sum := new(big.Int)
 		for one := range bill.SeriesByProject.Scan(st.R, schema.NodeID(s.Key.Project), nil, false) {
 			if one.PlanKey() == s.Key.ProjectPlanKey {

@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -19,7 +19,7 @@ type State struct {
 	*bill.Bill
 	Breakdown
 	R        kv.Reader
-	Versions plan.Versions
+	Versions priceplan.Versions
 	Now      int64
 
 	Lines []bill.LineUsage
@@ -39,14 +39,14 @@ type State struct {
 }
 
 // Evaluate returns the state of the bill, in which no part is covered by more than it costs.
-func Evaluate(r kv.Reader, b *bill.Bill, versions plan.Versions, now int64) *State {
+func Evaluate(r kv.Reader, b *bill.Bill, versions priceplan.Versions, now int64) *State {
 	st := Load(r, b, versions, now)
 	st.ShortenCoverages(LessUsage)
 	return st
 }
 
 // Load returns the state of the bill, with its coverages as they are stored.
-func Load(r kv.Reader, b *bill.Bill, versions plan.Versions, now int64) *State {
+func Load(r kv.Reader, b *bill.Bill, versions priceplan.Versions, now int64) *State {
 	st := &State{Bill: b, R: r, Versions: versions, Now: now}
 	return st.Read()
 }

@@ -4,7 +4,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -58,7 +58,7 @@ func (st *State) undoWriteOff(reason string) (restored []bill.Debt) {
 
 // ChangeWriteOff returns what it wrote off or restored. What the funds can pay, they do.
 func ChangeWriteOff(tx *command.Tx, b *bill.Bill, req *pb.WriteOffRequest) (changed []bill.Debt) {
-	st := Evaluate(tx, b, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
+	st := Evaluate(tx, b, priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
 	if req.Undo {
 		changed = st.undoWriteOff(req.Reason)
 	}

@@ -3,7 +3,7 @@ package funds
 import (
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -132,7 +132,7 @@ func AllowancesAt(r kv.Reader, p path.Path) []Allowance {
 func (a *Allocation) reservedAhead(r kv.Reader, now int64) (ahead money.Amount) {
 	for allowance := range Allowances.Between(r, AllowanceKey{Project: a.Project.NodeID}, AllowanceKey{Project: a.Project.NodeID + 1}) {
 		connector, _ := Connectors.Get(r, schema.NodeID(allowance.Key.Resource))
-		versions := plan.VersionsOf(r, allowance.Key.Resource, connector.Plan)
+		versions := priceplan.VersionsOf(r, allowance.Key.Resource, connector.Plan)
 		price := HighestPrice(r, versions, connector.Measure, allowance.Asset, now, ClassesBelow(r, allowance.ProjectPath, now))
 		state := AllowanceState{Allowance: allowance, Price: price}
 		running := state.Cost(allowance.Running)

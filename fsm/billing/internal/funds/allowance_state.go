@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -42,9 +42,9 @@ type AllowanceState struct {
 // HighestPrice returns the highest cost of one unit of a measure from now on, for any of the price classes, in minor
 // units. It returns nil if a current or future version of the plan has no price in the asset, or charges for anything
 // besides the measure.
-func HighestPrice(r kv.Reader, versions plan.Versions, measure, asset string, now int64, classes []string) *big.Rat {
+func HighestPrice(r kv.Reader, versions priceplan.Versions, measure, asset string, now int64, classes []string) *big.Rat {
 	var highest *big.Rat
-	consider := func(version *plan.Version) {
+	consider := func(version *priceplan.Version) {
 		if price := version.PriceOfOne(measure, asset); highest == nil || price.Cmp(highest) > 0 {
 			highest = price
 		}
@@ -52,7 +52,7 @@ func HighestPrice(r kv.Reader, versions plan.Versions, measure, asset string, no
 	_, nextMonth := calendar.Month(now)
 	for i := range versions {
 		hasEnded := i+1 < len(versions) && versions[i+1].From <= now
-		if hasEnded || versions.IsSuperseded(i) && plan.HasScheduleFormat(r) {
+		if hasEnded || versions.IsSuperseded(i) && priceplan.HasScheduleFormat(r) {
 			continue
 		}
 		version := &versions[i]
@@ -61,9 +61,9 @@ func HighestPrice(r kv.Reader, versions plan.Versions, measure, asset string, no
 		}
 		for _, class := range classes {
 			priced := version.ForClass(class)
-			var corrections plan.Corrections
+			var corrections priceplan.Corrections
 			if version.From < nextMonth {
-				corrections = version.CorrectionsAt(r, plan.Tariff{Asset: asset, Class: class}, now)
+				corrections = version.CorrectionsAt(r, priceplan.Tariff{Asset: asset, Class: class}, now)
 			}
 			consider(priced.Corrected(corrections))
 			// A correction applies only to this month, so the version's own price matters too if it lasts longer.
@@ -82,7 +82,7 @@ func (state *AllowanceState) Cost(quantity uint64) money.Amount {
 		return money.Amount{}
 	}
 	cost := new(big.Rat).Mul(state.Price, new(big.Rat).SetUint64(quantity))
-	return schema.ClampToAmount(plan.Round(cost, plan.Up))
+	return schema.ClampToAmount(priceplan.Round(cost, priceplan.Up))
 }
 
 // quantityFor returns how much an amount buys, rounded down.
@@ -94,7 +94,7 @@ func (state *AllowanceState) quantityFor(amount money.Amount) uint64 {
 		return MaxAllowed
 	}
 	exact := new(big.Rat).Quo(new(big.Rat).SetInt(amount.Big()), state.Price)
-	return schema.Min(plan.Round(exact, plan.Down), big.NewInt(MaxAllowed)).Uint64()
+	return schema.Min(priceplan.Round(exact, priceplan.Down), big.NewInt(MaxAllowed)).Uint64()
 }
 
 // isCurrent reports whether new jobs may rely on a hold: its account must still be among the project's funds and not be

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -158,7 +158,7 @@ func listClasses(v *command.ReadView, req *pb.ClassesRequest) (*pb.ClassesRespon
 	if err != nil {
 		return nil, err
 	}
-	res := &pb.ClassesResponse{Class: cmp.Or(ClassAt(v, n.Path, v.Time), plan.StandardClass)}
+	res := &pb.ClassesResponse{Class: cmp.Or(ClassAt(v, n.Path, v.Time), priceplan.StandardClass)}
 	for p := n.Path; tree.IsProject(p); p = p.Parent() {
 		periods := ProjectClasses{Periods: classesOf(v, tree.RefTo(v, p).NodeID)}.Effective()
 		for i, one := range periods {

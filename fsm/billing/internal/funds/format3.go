@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -18,7 +18,7 @@ import (
 // This file finds funds by month as format 3 did, so that old logs replay to the same state.
 // Do not change what it does.
 
-func fundsOfFormat3(r kv.Reader, of, resource path.Path, versions plan.Versions, now int64) (Funds, bool) {
+func fundsOfFormat3(r kv.Reader, of, resource path.Path, versions priceplan.Versions, now int64) (Funds, bool) {
 	f, ok := FundsInMonth(r, of, resource, versions, now)
 	f.allocations = slices.DeleteFunc(f.allocations, func(a Allocation) bool { return !a.isActive(now) })
 	f.chooseAsset(now)
@@ -34,7 +34,7 @@ func fundsOfFormat3(r kv.Reader, of, resource path.Path, versions plan.Versions,
 // FundsInMonth finds the nearest project that has a payer at a time, or an allocation in its month.
 // Failing that, it finds the nearest whose allocations have ended, so that usage does not become
 // free. The result includes ended allocations, and any assets.
-func FundsInMonth(r kv.Reader, of, resource path.Path, versions plan.Versions, at int64) (Funds, bool) {
+func FundsInMonth(r kv.Reader, of, resource path.Path, versions priceplan.Versions, at int64) (Funds, bool) {
 	month, over := calendar.Month(at)
 	withPayer, payer, _ := project.PayerOf(r, of, resource, at)
 	var lapsed Funds

@@ -3,7 +3,7 @@ package funds
 import (
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/money"
@@ -25,7 +25,7 @@ type Funds struct {
 	Scale   uint8
 	// Payee is the plan's revenue account. It is empty if the plan has none in the asset.
 	Payee path.Path
-	// Class selects the prices: see plan.Version.ForClass.
+	// Class selects the prices: see priceplan.Version.ForClass.
 	Class string
 
 	// projectID is the unique id of Project. It is 0 before format 4.
@@ -38,7 +38,7 @@ type Funds struct {
 // FundsOf returns the funds that a project can use now. They may be empty, as when its allocations
 // have ended. It returns false if nobody pays for the project.
 func FundsOf(r kv.Reader, projectPath, resource path.Path, planName string, now int64) (Funds, bool) {
-	versions := plan.VersionsOf(r, tree.RefTo(r, resource).NodeID, planName)
+	versions := priceplan.VersionsOf(r, tree.RefTo(r, resource).NodeID, planName)
 	if system.CurrentFormat(r) < 4 {
 		return fundsOfFormat3(r, projectPath, resource, versions, now)
 	}
@@ -124,7 +124,7 @@ func (f *Funds) inPayerAccounts(r kv.Reader, now int64) (sum money.Amount, scarc
 	return sum, scarcest
 }
 
-// ClassOf returns the class of customer whose prices a project pays now: see plan.Version.ForClass.
+// ClassOf returns the class of customer whose prices a project pays now: see priceplan.Version.ForClass.
 func ClassOf(r kv.Reader, projectPath path.Path, now int64) string {
 	if projectPath == "" || system.CurrentFormat(r) < 4 {
 		return ""

@@ -4,7 +4,7 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -79,7 +79,7 @@ type MemberUse struct {
 	Key          MemberKey
 	HasException bool
 	Exception    CapLimit
-	// Used is in parts, as plan.Version.Cost returns them. Corrections can make it negative.
+	// Used is in parts, as priceplan.Version.Cost returns them. Corrections can make it negative.
 	Used    *big.Int
 	Running RunningJobs
 }
@@ -145,8 +145,8 @@ type capStanding struct {
 func (c *ProjectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path.Path) capStanding {
 	u := MemberUseAt(r, MemberKey{c.Project, member.NodeID})
 	s := capStanding{limit: c.Standard, rule: byDefault, running: u.Running}
-	s.used = schema.ClampToAmount(PartsToMinorUnits(u.Used, plan.Down))
-	s.unfinished = schema.ClampToAmount(PartsToMinorUnits(unfinishedCostOf(r, u.Key, c.Asset).cost, plan.Up))
+	s.used = schema.ClampToAmount(PartsToMinorUnits(u.Used, priceplan.Down))
+	s.unfinished = schema.ClampToAmount(PartsToMinorUnits(unfinishedCostOf(r, u.Key, c.Asset).cost, priceplan.Up))
 	switch {
 	case u.HasException:
 		s.limit, s.rule = u.Exception, byException
@@ -156,9 +156,9 @@ func (c *ProjectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path
 	return s
 }
 
-// PartsToMinorUnits rounds a cost in parts, as plan.Version.Cost returns it, to minor units.
-func PartsToMinorUnits(parts *big.Int, rounding plan.Rounding) *big.Int {
-	return plan.Round(new(big.Rat).SetFrac(parts, schema.Pow10(9)), rounding)
+// PartsToMinorUnits rounds a cost in parts, as priceplan.Version.Cost returns it, to minor units.
+func PartsToMinorUnits(parts *big.Int, rounding priceplan.Rounding) *big.Int {
+	return priceplan.Round(new(big.Rat).SetFrac(parts, schema.Pow10(9)), rounding)
 }
 
 // reserved returns the most that the member's unfinished jobs can cost. It omits the jobs in the scheduler of the
@@ -219,10 +219,10 @@ func (p *Purchase) checkCap(r kv.Reader, now int64, asset string, maxCost money.
 		others = schema.Sub(others, maxCost.Big())
 	case countedAsUsed:
 		before := schema.Sub(MemberUseAt(r, MemberKey{projectRef.NodeID, member.NodeID}).Used, maxCost.Big())
-		s.used = schema.ClampToAmount(PartsToMinorUnits(before, plan.Down))
+		s.used = schema.ClampToAmount(PartsToMinorUnits(before, priceplan.Down))
 	}
-	s.unfinished = schema.ClampToAmount(PartsToMinorUnits(others, plan.Up))
-	withPurchase := schema.ClampToAmount(PartsToMinorUnits(schema.Add(others, maxCost.Big()), plan.Up))
+	s.unfinished = schema.ClampToAmount(PartsToMinorUnits(others, priceplan.Up))
+	withPurchase := schema.ClampToAmount(PartsToMinorUnits(schema.Add(others, maxCost.Big()), priceplan.Up))
 	needs := schema.SubOrZero(withPurchase, s.unfinished)
 	if !s.limit.Limited || schema.AddAmounts(s.used, s.reserved(0), needs).Cmp(s.limit.Amount) <= 0 {
 		return nil
@@ -233,7 +233,7 @@ func (p *Purchase) checkCap(r kv.Reader, now int64, asset string, maxCost money.
 	}
 	refusal := fault.Insufficient.New("member cap exceeded: the cap of %s in %s is %s %s, with %s used and %s reserved%s needs %s, but only %s is left; the project's manager can raise the cap",
 		member.Path, projectRef.Path, s.limit.Format(caps.Scale), caps.Asset, s.used.Format(caps.Scale), s.reserved(0).Format(caps.Scale), subject,
-		schema.ClampToAmount(PartsToMinorUnits(maxCost.Big(), plan.Up)).Format(caps.Scale), s.left(0).Format(caps.Scale)).
+		schema.ClampToAmount(PartsToMinorUnits(maxCost.Big(), priceplan.Up)).Format(caps.Scale), s.left(0).Format(caps.Scale)).
 		With("path", string(projectRef.Path)).With("project", string(projectRef.Path)).
 		With("member", string(member.Path)).With("cap", s.limit.Format(caps.Scale))
 	return admission.Cap.Refuse(r, projectRef.Path, refusal)

@@ -5,7 +5,7 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -112,7 +112,7 @@ func (u *MemberUse) setRunning(tx *command.Tx, running schedulerRunning) {
 // is nil if the plan has no price in the asset of the caps.
 func (caps *ProjectCaps) converterFor(r kv.Reader, projectPath path.Path, resource uint64, planName, measure string, now int64) *AllowanceState {
 	class := ClassAt(r, projectPath, now)
-	price := HighestPrice(r, plan.VersionsOf(r, resource, planName), measure, caps.Asset, now, []string{class})
+	price := HighestPrice(r, priceplan.VersionsOf(r, resource, planName), measure, caps.Asset, now, []string{class})
 	return &AllowanceState{Pays: true, Price: price}
 }
 

@@ -3,7 +3,7 @@ package funds
 import (
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
@@ -16,8 +16,8 @@ import (
 
 // PayeeOf returns a plan's payee in an asset: the account of the newest version that has started. If there is none, or
 // it is closed, the account of the next scheduled version takes over.
-func PayeeOf(r kv.Reader, versions plan.Versions, asset string, now int64) (payee project.Paying, ok bool) {
-	if !plan.HasScheduleFormat(r) {
+func PayeeOf(r kv.Reader, versions priceplan.Versions, asset string, now int64) (payee project.Paying, ok bool) {
+	if !priceplan.HasScheduleFormat(r) {
 		return versions.PaidTo(asset)
 	}
 	for i := range versions {
@@ -35,7 +35,7 @@ func PayeeOf(r kv.Reader, versions plan.Versions, asset string, now int64) (paye
 
 // hasFormerPayee reports whether the hold would pay another account than payee.
 func (hold *Hold) hasFormerPayee(r kv.Reader, payee path.Path) bool {
-	if payee == "" || !plan.HasScheduleFormat(r) {
+	if payee == "" || !priceplan.HasScheduleFormat(r) {
 		return false
 	}
 	placed, ok := ledger.FindDomainHold(r, hold.Name)

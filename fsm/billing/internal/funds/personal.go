@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"acquired/fsm/acl/past"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -46,6 +46,6 @@ func exportMemberUse(r kv.Reader, _ *personal.Person, u *MemberUse, out *persona
 	if u.HasException {
 		limit = u.Exception
 	}
-	used := schema.FormatSigned(PartsToMinorUnits(u.Used, plan.Down), caps.Scale)
+	used := schema.FormatSigned(PartsToMinorUnits(u.Used, priceplan.Down), caps.Scale)
 	out.Number("project_id", u.Key.Project).Text("cap", limit.Format(caps.Scale)).Text("used", used).Text("asset", caps.Asset)
 }

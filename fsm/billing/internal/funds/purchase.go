@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -79,9 +79,9 @@ func CapturesOf(r kv.Reader, name string) []Capture {
 // RoundAsPaid converts some of a purchase's cost from parts to minor units. It rounds down, except for
 // the whole cost of a purchase that was rounded up.
 func RoundAsPaid(captures []Capture, parts money.Amount) money.Amount {
-	direction := plan.Down
+	direction := priceplan.Down
 	if len(captures) > 0 && captures[0].RoundedUpFrom == parts {
-		direction = plan.Up
+		direction = priceplan.Up
 	}
 	return money.FromBig(PartsToMinorUnits(parts.Big(), direction))
 }

@@ -3,7 +3,7 @@ package funds
 import (
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/money"
 	"acquired/fsm/project"
@@ -15,7 +15,7 @@ import (
 type Snapshot struct {
 	Project tree.Ref
 	// The asset is empty if the usage is not charged.
-	plan.Tariff
+	priceplan.Tariff
 	Scale       uint8
 	Allocations []uint64
 	Accounts    []project.Paying
@@ -47,7 +47,7 @@ func (s *Snapshot) HasPayer(owner tree.Ref, payer *project.Payer) bool {
 // Snapshot returns what a bill stores of funds.
 func (f Funds) Snapshot() Snapshot {
 	funds := Snapshot{
-		Project: tree.Ref{Path: f.Project, NodeID: f.projectID}, Tariff: plan.Tariff{Asset: f.Asset, Class: f.Class}, Scale: f.Scale,
+		Project: tree.Ref{Path: f.Project, NodeID: f.projectID}, Tariff: priceplan.Tariff{Asset: f.Asset, Class: f.Class}, Scale: f.Scale,
 		Accounts: f.payer.Accounts, Shares: f.payer.Shares, Budget: f.payer.MonthlyBudget,
 	}
 	for _, a := range f.allocations {
@@ -58,6 +58,6 @@ func (f Funds) Snapshot() Snapshot {
 
 // ForAccrual returns the funds for usage that accrues at the time at. It ignores funds that were created after the time
 // createdBy.
-func (timeline Timeline) ForAccrual(versions plan.Versions, at, createdBy int64) Snapshot {
+func (timeline Timeline) ForAccrual(versions priceplan.Versions, at, createdBy int64) Snapshot {
 	return timeline.knownAt(createdBy).withPriceIn(versions.At(at)).At(at).Snapshot()
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -35,7 +35,7 @@ type FundsOwner struct {
 }
 
 // TimelineOf reads the allocations, payers and classes that concern a project's use of a plan.
-func TimelineOf(r kv.Reader, projectPath, resource path.Path, versions plan.Versions) Timeline {
+func TimelineOf(r kv.Reader, projectPath, resource path.Path, versions priceplan.Versions) Timeline {
 	timeline := Timeline{IgnoreAfter: schema.MaxTime}
 	for ; tree.IsProject(projectPath); projectPath = projectPath.Parent() {
 		owner := FundsOwner{Project: tree.RefTo(r, projectPath)}
@@ -61,7 +61,7 @@ func (timeline Timeline) knownAt(when int64) Timeline {
 
 // withPriceIn returns the timeline without the payers in whose asset the plan has no price, if the plan forbids free
 // usage. A new record is rejected in that case, but usage that keeps accruing on a running gauge cannot be.
-func (timeline Timeline) withPriceIn(version *plan.Version) Timeline {
+func (timeline Timeline) withPriceIn(version *priceplan.Version) Timeline {
 	if version == nil || !version.FailWithoutPrice {
 		return timeline
 	}
@@ -171,7 +171,7 @@ func (timeline Timeline) classAt(when int64) string {
 				class = one.Class
 			}
 		}
-		if class == plan.StandardClass {
+		if class == priceplan.StandardClass {
 			return ""
 		}
 		if class != "" {

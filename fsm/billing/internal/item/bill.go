@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/fill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -23,7 +23,7 @@ import (
 type Bill struct {
 	Header
 	Row      *bill.Bill
-	Versions plan.Versions
+	Versions priceplan.Versions
 	// Items are in the order in which they are paid.
 	Items []*Item
 	Lines []bill.LineUsage
@@ -55,7 +55,7 @@ type Bill struct {
 }
 
 // New returns a bill with a header and no items.
-func New(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64, header Header) *Bill {
+func New(r kv.Reader, row *bill.Bill, versions priceplan.Versions, now int64, header Header) *Bill {
 	b := &Bill{
 		Header: header, Row: row, Versions: versions, Lines: row.LineUsages(r, versions, now),
 		r: r, now: now,
@@ -68,7 +68,7 @@ func New(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64, header 
 }
 
 // Load reads a bill that has no state from before format 5, or has been converted.
-func Load(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64) *Bill {
+func Load(r kv.Reader, row *bill.Bill, versions priceplan.Versions, now int64) *Bill {
 	b := New(r, row, versions, now, HeaderOf(r, row.Key))
 	for it := range itemsOf(r, row.Key) {
 		b.stored[it.Key] = &it

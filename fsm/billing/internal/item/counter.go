@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 )
@@ -37,7 +37,7 @@ func NewCounter(tx *command.Tx, key schema.BillKey) *Counter {
 }
 
 // Add adds the sums of a new record to its item, and sets r.Item. The caller adds maxima with AddMaximum.
-func (c *Counter) Add(r *bill.Record, version *plan.Version, timeline funds.Timeline) {
+func (c *Counter) Add(r *bill.Record, version *priceplan.Version, timeline funds.Timeline) {
 	it := c.itemFor(r, timeline)
 	it.AddTime(r)
 	if r.Month != 0 {
@@ -47,7 +47,7 @@ func (c *Counter) Add(r *bill.Record, version *plan.Version, timeline funds.Time
 	for i := range version.Metrics {
 		switch m, quantity := &version.Metrics[i], r.Quantities[i]; {
 		case !r.Counts(m, i):
-		case m.Function == plan.Sum:
+		case m.Function == priceplan.Sum:
 			it.Quantities.addInPlace(r.LineOf(m), quantity)
 		default:
 			it.Quantities.addInPlace(r.LineOf(m), new(big.Int))
@@ -97,13 +97,13 @@ func (c *Counter) positionOfFunds(validFunds funds.Snapshot) uint32 {
 }
 
 // Remove takes the sums and intervals of a record out of the items. For an interval, the bill must be sealed.
-func (c *Counter) Remove(r *bill.Record, version *plan.Version) {
+func (c *Counter) Remove(r *bill.Record, version *priceplan.Version) {
 	it, exists := c.get(c.header.KeyOf(r))
 	for i := range version.Metrics {
 		switch m := &version.Metrics[i]; {
-		case m.Function == plan.Sum && r.Quantities[i].Sign() != 0:
+		case m.Function == priceplan.Sum && r.Quantities[i].Sign() != 0:
 			it.Quantities.Add(r.LineOf(m), schema.Sub(nil, r.Quantities[i]))
-		case m.Function == plan.Interval && r.Month == 0:
+		case m.Function == priceplan.Interval && r.Month == 0:
 			levelChange := schema.Sub(r.Quantities[version.BeforeIndex(i)], r.Quantities[i])
 			c.ChangeLevel(r.LineOf(m), levelChange, r.Start)
 		}
@@ -122,7 +122,7 @@ func (c *Counter) IsCharged(r *bill.Record) bool {
 }
 
 // Seal must be called before the points or lines of a gauge or an interval change.
-func (c *Counter) Seal(paths schema.Paths, versions plan.Versions, timeline funds.Timeline) {
+func (c *Counter) Seal(paths schema.Paths, versions priceplan.Versions, timeline funds.Timeline) {
 	if c.isSealed {
 		return
 	}

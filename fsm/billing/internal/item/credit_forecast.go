@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 )
 
@@ -47,7 +47,7 @@ func (b *Bill) supposeRemoved(records iter.Seq[bill.Record]) {
 	levelsChangeAt := int64(schema.MaxTime)
 	for r := range records {
 		version := &b.Versions[r.Version-1]
-		if slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.IsContinuous() }) {
+		if slices.ContainsFunc(version.Metrics, func(m priceplan.Metric) bool { return m.IsContinuous() }) {
 			levelsChangeAt = min(levelsChangeAt, r.Start)
 		}
 		it := b.Find(b.KeyOf(&r))
@@ -65,7 +65,7 @@ func (b *Bill) supposeRemoved(records iter.Seq[bill.Record]) {
 		removed, hasRecords := sums[it]
 		losesLevels := it.Key.LastDay >= dayOf(levelsChangeAt)
 		for _, line := range b.Lines {
-			isLost := line.Metric.IsContinuous() && losesLevels || line.Metric.Function == plan.Maximum && hasRecords
+			isLost := line.Metric.IsContinuous() && losesLevels || line.Metric.Function == priceplan.Maximum && hasRecords
 			if quantity := it.Quantities.Of(line.ID()); isLost && quantity != nil {
 				removed.addInPlace(line.ID(), quantity)
 			}

@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -24,9 +24,9 @@ type creditedUsage struct {
 	reason string
 }
 
-func sumsOf(r *bill.Record, version *plan.Version) (sums Quantities) {
+func sumsOf(r *bill.Record, version *priceplan.Version) (sums Quantities) {
 	for i := range version.Metrics {
-		if m := &version.Metrics[i]; m.Function == plan.Sum && r.Quantities[i].Sign() != 0 {
+		if m := &version.Metrics[i]; m.Function == priceplan.Sum && r.Quantities[i].Sign() != 0 {
 			sums.addInPlace(r.LineOf(m), r.Quantities[i])
 		}
 	}
@@ -45,7 +45,7 @@ func (b *Bill) CreditingFor(tx *command.Tx, r *bill.Record, reason string) Credi
 // PartialRefund is how much of a counted record has been credited by itself.
 type PartialRefund struct {
 	bill.Debt
-	Tariff plan.Tariff
+	Tariff priceplan.Tariff
 	// Reason is the latest one.
 	Reason string
 }
@@ -78,7 +78,7 @@ func (p CreditPart) isOfEverything() bool { return !p.Moves && !p.isPartialRefun
 
 // noteRemoval removes a record from the credited usage of the item's credits. The next settlement lowers those credits
 // and posts the change.
-func (it *Item) noteRemoval(r *bill.Record, version *plan.Version) {
+func (it *Item) noteRemoval(r *bill.Record, version *priceplan.Version) {
 	it.credits = slices.Clone(it.credits)
 	for i, p := range it.credits {
 		switch {
@@ -94,7 +94,7 @@ func (it *Item) noteRemoval(r *bill.Record, version *plan.Version) {
 	}
 }
 
-func (b *Bill) costOf(sums Quantities, tariff plan.Tariff) *big.Int {
+func (b *Bill) costOf(sums Quantities, tariff priceplan.Tariff) *big.Int {
 	cost := new(big.Int)
 	for _, line := range b.Lines {
 		if quantity := sums.Of(line.ID()); quantity != nil {

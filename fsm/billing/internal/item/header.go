@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/fill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -185,7 +185,7 @@ func (header Header) IsFree() bool { return len(header.Funds) > 0 && !header.Was
 
 // OnlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one, and
 // each line is rounded once.
-func (header *Header) OnlyTariff() (only plan.Tariff, ok bool) {
+func (header *Header) OnlyTariff() (only priceplan.Tariff, ok bool) {
 	shared, _ := header.sharedTariff()
 	return shared.Tariff, shared.Asset != "" && header.isRoundedOnce()
 }

@@ -7,8 +7,8 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/fill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -20,7 +20,7 @@ import (
 // Prepay pays up to maxAmount for a record's item from money that was reserved, and releases the rest of the
 // reservation. Unlike a settlement it reads no other item, so it cannot know how the item will be rounded. It pays the
 // lowest possible cost, and leaves any remaining minor unit to the next settlement.
-func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Record, reservation *funds.Reservation, maxAmount *big.Int) (paid, stillDue money.Amount) {
+func Prepay(tx *command.Tx, row *bill.Bill, versions priceplan.Versions, r *bill.Record, reservation *funds.Reservation, maxAmount *big.Int) (paid, stillDue money.Amount) {
 	header := HeaderOf(tx, row.Key)
 	it, _ := items.Get(tx, header.KeyOf(r))
 	ownFunds := &header.Funds[it.Funds]

@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/fill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 )
@@ -82,7 +82,7 @@ func (b *Bill) priceLine(line *bill.LineUsage) {
 	}
 }
 
-func newCharge(line *bill.LineUsage, tariff plan.Tariff, isFree bool) runningCharge {
+func newCharge(line *bill.LineUsage, tariff priceplan.Tariff, isFree bool) runningCharge {
 	c := runningCharge{Charge: bill.Charge{Tariff: tariff, Uncharged: isFree}}
 	c.LineID, c.Corrects = line.ID(), line.Key.Late
 	c.Quantity, c.Amount = new(big.Int), new(big.Int)
@@ -192,7 +192,7 @@ func (it *Item) hasClosingCredit() bool {
 func (b *Bill) isPaidByHand(p fill.Payment) bool { return b.Sources[p.Source].Kind == fill.ByHand }
 
 // ChargesIn returns the charges of a bill whose items all have one tariff.
-func ChargesIn(tariff plan.Tariff, lines []bill.LineUsage) (charges []bill.Charge) {
+func ChargesIn(tariff priceplan.Tariff, lines []bill.LineUsage) (charges []bill.Charge) {
 	for i := range lines {
 		c := newCharge(&lines[i], tariff, false)
 		c.Quantity = lines[i].Quantity

@@ -9,7 +9,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/fill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/ledger"
@@ -38,7 +38,7 @@ func (totals runningTotals) startOf(it *Item, line bill.LineID) *big.Int {
 
 // SeparateRounding is [Bill.SeparateRounding] for a bill that is not loaded. It must be called before the
 // bill's usage changes.
-func SeparateRounding(tx *command.Tx, key schema.BillKey, paths schema.Paths, versions plan.Versions) {
+func SeparateRounding(tx *command.Tx, key schema.BillKey, paths schema.Paths, versions priceplan.Versions) {
 	if tx.Format < CorrectionFormat {
 		return
 	}

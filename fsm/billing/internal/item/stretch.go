@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/fill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -72,8 +72,8 @@ func (b *Bill) loadStretches() {
 
 func (b *Bill) hasAccrued() bool {
 	return slices.ContainsFunc(b.Lines, func(line bill.LineUsage) bool {
-		return line.Metric.Function == plan.Interval ||
-			line.Metric.Function == plan.Gauge && (line.Quantity.Sign() != 0 || line.Rate.Sign() != 0)
+		return line.Metric.Function == priceplan.Interval ||
+			line.Metric.Function == priceplan.Gauge && (line.Quantity.Sign() != 0 || line.Rate.Sign() != 0)
 	})
 }
 
@@ -139,7 +139,7 @@ func (b *Bill) endStretches(line *bill.LineUsage, first int) {
 // from its last change on.
 func (b *Bill) AccruedBefore(line *bill.LineUsage, stretches []Stretch) schema.Amounts {
 	window := line.Key.MonthWindow()
-	if line.Metric.Function == plan.Gauge {
+	if line.Metric.Function == priceplan.Gauge {
 		window = bill.WindowOf(b.Versions, &line.Key)
 		if len(stretches) > 0 && max(stretches[0].From, window.From) < line.Until {
 			return b.addUpPoints(line, window, stretches)
@@ -155,7 +155,7 @@ func (b *Bill) AccruedBefore(line *bill.LineUsage, stretches []Stretch) schema.A
 }
 
 // addUpPoints is AccruedBefore for a gauge whose rate has changed since the first stretch began.
-func (b *Bill) addUpPoints(line *bill.LineUsage, window plan.Window, stretches []Stretch) schema.Amounts {
+func (b *Bill) addUpPoints(line *bill.LineUsage, window priceplan.Window, stretches []Stretch) schema.Amounts {
 	// A change of a level adds what it accrues until the next stretch, and from there on raises the rate.
 	accrued := fill.Zeros(len(stretches))
 	rates := fill.Zeros(len(stretches))

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -15,7 +15,7 @@ import (
 // headers.
 type SharedTariff struct {
 	Bill schema.BillKey
-	plan.Tariff
+	priceplan.Tariff
 }
 
 func (t *SharedTariff) fields(f kv.Fields) kv.Fields {

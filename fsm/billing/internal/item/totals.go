@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -47,7 +47,7 @@ func (b *Bill) storeTotals(tx *command.Tx) {
 
 // LoadTotals returns a bill for reading, with its totals in place of its paid items. It returns nil if
 // those items may have changed.
-func LoadTotals(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64) *Bill {
+func LoadTotals(r kv.Reader, row *bill.Bill, versions priceplan.Versions, now int64) *Bill {
 	t, ok := allTotals.Get(r, row.Key)
 	// The bills of a removed resource leave the schedule without a settlement.
 	if !ok || !schema.IsSameNode(r, row.ResourcePath, row.Key.Resource) {
@@ -79,7 +79,7 @@ func (b *Bill) accrueAfter(t totals) *Bill {
 	for _, charge := range t.charges {
 		paid.Quantities.Add(charge.LineID, charge.Quantity)
 	}
-	hasOtherLines := slices.ContainsFunc(b.Lines, func(line bill.LineUsage) bool { return line.Metric.Function != plan.Gauge })
+	hasOtherLines := slices.ContainsFunc(b.Lines, func(line bill.LineUsage) bool { return line.Metric.Function != priceplan.Gauge })
 	if hasOtherLines || b.isClosedByHand(paid) {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/fill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/money"
 	"acquired/fsm/ledger"
@@ -145,7 +145,7 @@ func (s *settlement) collect(from *account, amount *big.Int) {
 
 // redirect makes a hold of an allowance pay the present revenue account, and returns its name from then on.
 func (s *settlement) redirect(held fill.Hold) string {
-	if s.tx.Format < plan.ScheduleFormat {
+	if s.tx.Format < priceplan.ScheduleFormat {
 		return held.Name
 	}
 	revenue, _ := s.payee(s.account(held.Account).asset)

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/project"
 )
@@ -15,7 +15,7 @@ import (
 func (b *Bill) Verify() (findings []string) {
 	isConverted := slices.ContainsFunc(b.Items, func(it *Item) bool { return it.Key.Part != NoPart })
 	for _, line := range b.Lines {
-		mayDiffer := isConverted && line.Metric.Function == plan.Maximum // see assignRemainders
+		mayDiffer := isConverted && line.Metric.Function == priceplan.Maximum // see assignRemainders
 		if inItems := b.quantityOf(line.ID()); inItems.Cmp(line.Quantity) != 0 && !mayDiffer {
 			findings = append(findings, fmt.Sprintf("its line for %s has the quantity %s, but its items add up to %s", line.Key.Metric, line.Quantity, inItems))
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -26,12 +26,12 @@ func adjustmentOf(s *bill.Series, t bill.TotalKey, owner [16]byte) bill.Adjustme
 
 // CountedQuantity returns what a total of the series adds to its line after adjustments. An instance's maximum is
 // attributed to the first of its series that has the greatest value.
-func CountedQuantity(r kv.Reader, s *bill.Series, t *bill.Total, m *plan.Metric, now int64) *big.Int {
+func CountedQuantity(r kv.Reader, s *bill.Series, t *bill.Total, m *priceplan.Metric, now int64) *big.Int {
 	switch m.Function {
-	case plan.Interval:
+	case priceplan.Interval:
 		floor, _ := bill.Adjustments.Get(r, adjustmentOf(s, t.Key, s.ID))
 		return schema.Add(t.AtMonth(now), floor.Quantity)
-	case plan.Maximum:
+	case priceplan.Maximum:
 		month := bill.UsageMonth(t.Key.Month, t.Key.Late)
 		if group := MergedSeries(r, s, m, month); len(group) > 1 {
 			before := new(big.Int)
@@ -46,7 +46,7 @@ func CountedQuantity(r kv.Reader, s *bill.Series, t *bill.Total, m *plan.Metric,
 }
 
 // MergedSeries returns the series of the same instance, including s, whose maxima of a month are billed as one.
-func MergedSeries(r kv.Reader, s *bill.Series, m *plan.Metric, month int64) []bill.SeriesID {
+func MergedSeries(r kv.Reader, s *bill.Series, m *priceplan.Metric, month int64) []bill.SeriesID {
 	row, _ := bill.Adjustments.Get(r, adjustmentOf(s, TotalIn(s, m, month, 0), s.InstanceHash()))
 	if !slices.Contains(row.Series, s.ID) {
 		return nil
@@ -54,7 +54,7 @@ func MergedSeries(r kv.Reader, s *bill.Series, m *plan.Metric, month int64) []bi
 	return row.Series
 }
 
-func ownMax(r kv.Reader, s *bill.Series, group []bill.SeriesID, m *plan.Metric, month, bookedUntil int64) *big.Int {
+func ownMax(r kv.Reader, s *bill.Series, group []bill.SeriesID, m *priceplan.Metric, month, bookedUntil int64) *big.Int {
 	maxima := maximaOf(r, group, m, month, bookedUntil)
 	greatest := slices.MaxFunc(maxima, (*big.Int).Cmp)
 	if group[slices.Index(maxima, greatest)] == s.ID {
@@ -64,7 +64,7 @@ func ownMax(r kv.Reader, s *bill.Series, group []bill.SeriesID, m *plan.Metric, 
 }
 
 // maximaOf returns each series' maximum for a month, including late records that were billed up to bookedUntil.
-func maximaOf(r kv.Reader, group []bill.SeriesID, m *plan.Metric, month, bookedUntil int64) (maxima schema.Amounts) {
+func maximaOf(r kv.Reader, group []bill.SeriesID, m *priceplan.Metric, month, bookedUntil int64) (maxima schema.Amounts) {
 	for _, id := range group {
 		key := bill.TotalKey{Series: id, Month: bookedUntil, Metric: m.Name, Revision: m.Revision, Late: month}
 		maxima = append(maxima, correctedMaximum(r, key))
@@ -90,7 +90,7 @@ func (batch *Batch) adjustLineFor(s *bill.Series, row bill.Adjustment, n *big.In
 
 // mergeMax adjusts the line so that an instance is billed only for the greatest of its series' maxima in a month. It
 // must be called when one of those maxima has changed. It reports whether the instance has several series.
-func (batch *Batch) mergeMax(s *bill.Series, m *plan.Metric, month int64) (merged bool) {
+func (batch *Batch) mergeMax(s *bill.Series, m *priceplan.Metric, month int64) (merged bool) {
 	if batch.tx.Format < 4 || s.Instance == "" || batch.paidOnly {
 		return false
 	}

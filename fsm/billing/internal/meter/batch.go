@@ -5,8 +5,8 @@ import (
 	"acquired/fsm/billing/internal/daily"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -20,7 +20,7 @@ import (
 // have changed.
 type Batch struct {
 	tx     *command.Tx
-	plans  map[schema.ProjectPlanKey]plan.Versions
+	plans  map[schema.ProjectPlanKey]priceplan.Versions
 	billed map[schema.BillKey]bool
 	// failed marks the resources that have stored failed records.
 	failed map[uint64]bool
@@ -56,7 +56,7 @@ type Batch struct {
 	indexed map[uint64]bool
 	// newestWindows caches, for some gauges, a window (the part of a month with one revision of the metric) after which
 	// the gauge has no stored line. Undoing a record does not invalidate it.
-	newestWindows map[bill.LineKey]plan.Window
+	newestWindows map[bill.LineKey]priceplan.Window
 	// anyVoided says which resources have voided records, and slurmResource is the last one that was
 	// found in SlurmResources.
 	anyVoided     map[uint64]bool
@@ -81,7 +81,7 @@ type Batch struct {
 func NewBatch(tx *command.Tx) *Batch {
 	return &Batch{
 		tx:            tx,
-		plans:         make(map[schema.ProjectPlanKey]plan.Versions),
+		plans:         make(map[schema.ProjectPlanKey]priceplan.Versions),
 		billed:        make(map[schema.BillKey]bool),
 		failed:        make(map[uint64]bool),
 		watched:       make(map[schema.BillKey]bool),
@@ -91,7 +91,7 @@ func NewBatch(tx *command.Tx) *Batch {
 		counters:      make(map[schema.BillKey]*item.Counter),
 		corrected:     make(map[schema.ProjectPlanKey][]bill.Record),
 		batchFormat4:  newBatchFormat4(tx),
-		newestWindows: make(map[bill.LineKey]plan.Window),
+		newestWindows: make(map[bill.LineKey]priceplan.Window),
 		anyVoided:     make(map[uint64]bool),
 		persons:       make(map[bill.SeenKey]tree.Ref),
 		open:          schema.FirstOpenMonth(tx, tx.Time),
@@ -99,11 +99,11 @@ func NewBatch(tx *command.Tx) *Batch {
 }
 
 // Versions returns the versions of a plan, which it reads only once.
-func (batch *Batch) Versions(resource uint64, planName string) plan.Versions {
+func (batch *Batch) Versions(resource uint64, planName string) priceplan.Versions {
 	key := schema.ProjectPlanKey{Resource: resource, Plan: planName}
 	versions, ok := batch.plans[key]
 	if !ok {
-		versions = plan.VersionsOf(batch.tx, resource, planName)
+		versions = priceplan.VersionsOf(batch.tx, resource, planName)
 		batch.plans[key] = versions
 	}
 	return versions
@@ -111,7 +111,7 @@ func (batch *Batch) Versions(resource uint64, planName string) plan.Versions {
 
 // scheduleBill schedules the bill of a series for settlement within an hour.
 func (batch *Batch) scheduleBill(s *bill.Series, month int64) {
-	if !plan.IsUncharged(s.Plan) {
+	if !priceplan.IsUncharged(s.Plan) {
 		batch.scheduleBillAt(schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, s.Paths)
 	}
 }

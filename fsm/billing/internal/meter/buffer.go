@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 )
 
@@ -57,8 +57,8 @@ func (batch *Batch) isBuffered(s *bill.Series) bool {
 	return buffered
 }
 
-func hasContinuousMetric(version plan.Version) bool {
-	return slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.IsContinuous() })
+func hasContinuousMetric(version priceplan.Version) bool {
+	return slices.ContainsFunc(version.Metrics, func(m priceplan.Metric) bool { return m.IsContinuous() })
 }
 
 // bufferItems makes the new counter of a series wait for flush, if it can.

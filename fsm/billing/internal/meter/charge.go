@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/command"
@@ -26,11 +26,11 @@ func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
 		if err != nil {
 			return err
 		}
-		version, err := plan.FindVersion(tx, s.Resource, s.Plan, s.End)
+		version, err := priceplan.FindVersion(tx, s.Resource, s.Plan, s.End)
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.Function != plan.Sum }) {
+		if slices.ContainsFunc(version.Metrics, func(m priceplan.Metric) bool { return m.Function != priceplan.Sum }) {
 			return fault.Conflict.New("plan %s of %s cannot charge a one-time fee: all its metrics must be sums", s.Plan, s.Resource)
 		}
 		key := SeenKeyOf(tree.Find(tx, s.Resource).NodeID, s.Source, s.ID)

@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 )
@@ -43,7 +43,7 @@ var closedSeries = kv.NewTable(&schema.Tables, "usage/closed_series", (*seriesMo
 
 // saveClosed must be called before a series changes in a month.
 func (batch *Batch) saveClosed(s *bill.Series, month int64) {
-	if batch.tx.Format < 3 || month >= batch.open || s.Consumer == "" || plan.IsUncharged(s.Plan) {
+	if batch.tx.Format < 3 || month >= batch.open || s.Consumer == "" || priceplan.IsUncharged(s.Plan) {
 		return
 	}
 	key := seriesMonthKey{s.ID, month}
@@ -81,7 +81,7 @@ func (batch *Batch) additiveQuantities(s *bill.Series, key seriesMonthKey) []bil
 	all := countedQuantities(batch.tx, s, key, versions, batch.tx.Time)
 	return slices.DeleteFunc(all, func(q bill.LineQuantity) bool {
 		_, metric := versions.Revision(q.Metric, q.Revision)
-		return metric.Function == plan.Maximum
+		return metric.Function == priceplan.Maximum
 	})
 }
 
@@ -101,7 +101,7 @@ func (batch *Batch) updateClosed() {
 }
 
 // QuantitiesOf returns what a series adds to the bill of a month, without corrections.
-func QuantitiesOf(r kv.Reader, s *bill.Series, month int64, versions plan.Versions, now int64) []bill.LineQuantity {
+func QuantitiesOf(r kv.Reader, s *bill.Series, month int64, versions priceplan.Versions, now int64) []bill.LineQuantity {
 	key := seriesMonthKey{s.ID, month}
 	if saved, ok := closedSeries.Get(r, key); ok {
 		return saved.quantities
@@ -110,7 +110,7 @@ func QuantitiesOf(r kv.Reader, s *bill.Series, month int64, versions plan.Versio
 }
 
 // countedQuantities is QuantitiesOf with the corrections.
-func countedQuantities(r kv.Reader, s *bill.Series, key seriesMonthKey, versions plan.Versions, now int64) (list []bill.LineQuantity) {
+func countedQuantities(r kv.Reader, s *bill.Series, key seriesMonthKey, versions priceplan.Versions, now int64) (list []bill.LineQuantity) {
 	first := bill.TotalKey{Series: key.series, Month: key.month}
 	end := bill.TotalKey{Series: key.series, Month: key.month + 1}
 	for t := range bill.Totals.Between(r, first, end) {
@@ -123,7 +123,7 @@ func countedQuantities(r kv.Reader, s *bill.Series, key seriesMonthKey, versions
 		}
 	}
 	for _, m := range versions[len(versions)-1].Metrics {
-		if m.Function != plan.Gauge {
+		if m.Function != priceplan.Gauge {
 			continue
 		}
 		for _, w := range versions.Windows(m.Name, key.month) {

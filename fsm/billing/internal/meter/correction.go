@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/ledger"
@@ -43,7 +43,7 @@ func (batch *Batch) WatchBill(s *bill.Series, month int64) {
 
 func (batch *Batch) needsSnapshot(key schema.BillKey) bool {
 	wantsChanges := key.Month < batch.open || batch.ListChanges
-	return wantsChanges && !batch.watched[key] && !plan.IsUncharged(key.Plan) && !batch.rewritesMonth(key.Month)
+	return wantsChanges && !batch.watched[key] && !priceplan.IsUncharged(key.Plan) && !batch.rewritesMonth(key.Month)
 }
 
 // BookCorrections moves the changes to closed months onto the bills of the first open month. It must

@@ -7,7 +7,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -114,7 +114,7 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 		Paths: schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource},
 	}
 	if options.uncharged {
-		series.Plan += plan.UnchargedSuffix
+		series.Plan += priceplan.UnchargedSuffix
 	}
 	batch.identifySeries(series, s, key, version, quantities)
 	hasGauges := strict && len(version.Gauges()) > 0
@@ -160,7 +160,7 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 }
 
 // applyRecord stores a record and adds it to the totals, gauges, lines and items.
-func (batch *Batch) applyRecord(s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) applyRecord(s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	if batch.tx.Format < item.Format {
 		batch.applyFormat4(s, version, r)
 		return
@@ -188,7 +188,7 @@ func (batch *Batch) applyRecord(s *bill.Series, version *plan.Version, r *bill.R
 		m := &version.Metrics[i]
 		switch {
 		case !r.Counts(m, i):
-		case m.Function == plan.Maximum:
+		case m.Function == priceplan.Maximum:
 			batch.countMaximum(s, m, r, r.Quantities[i])
 		default:
 			batch.addToTotal(s, m, r.Quantities[i], month, r.Month, r.Paid)
@@ -212,7 +212,7 @@ func (batch *Batch) storeSeries(s *bill.Series) {
 // addToTotal adds a quantity to a series' monthly sum or maximum, and to the bill's line. If the month
 // of the usage is closed, booked is the month that bills it, and otherwise zero. It returns the total's
 // increase.
-func (batch *Batch) addToTotal(s *bill.Series, m *plan.Metric, quantity *big.Int, month, booked int64, paid bool) *big.Int {
+func (batch *Batch) addToTotal(s *bill.Series, m *priceplan.Metric, quantity *big.Int, month, booked int64, paid bool) *big.Int {
 	key := TotalIn(s, m, month, booked)
 	total, exists := bill.Totals.Get(batch.tx, key)
 	if !exists {
@@ -220,7 +220,7 @@ func (batch *Batch) addToTotal(s *bill.Series, m *plan.Metric, quantity *big.Int
 		total = bill.Total{Key: key, Quantity: new(big.Int)}
 	}
 	increase := quantity
-	if m.Function == plan.Maximum {
+	if m.Function == priceplan.Maximum {
 		greatest := total.Quantity
 		if booked != 0 {
 			greatest = correctedMaximum(batch.tx, key)
@@ -267,7 +267,7 @@ func correctedMaximum(r kv.Reader, key bill.TotalKey) *big.Int {
 }
 
 // lacksPrice reports whether a record of a project would be charged in an asset in which the plan has no price.
-func (batch *Batch) lacksPrice(project uint64, s *SubmittedRecord, versions plan.Versions, version *plan.Version) bool {
+func (batch *Batch) lacksPrice(project uint64, s *SubmittedRecord, versions priceplan.Versions, version *priceplan.Version) bool {
 	if batch.tx.Format < fundsAtUsageFormat {
 		return batch.lacksPriceFormat3(s, versions, version)
 	}

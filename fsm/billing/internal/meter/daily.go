@@ -4,7 +4,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
@@ -15,7 +15,7 @@ import (
 // or removed, and backfills them with the records of earlier formats.
 
 // addToDailySums also sets the record's person, so it must be called before the record is stored.
-func (batch *Batch) addToDailySums(s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) addToDailySums(s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	if batch.tx.Format < daily.Format {
 		return
 	}

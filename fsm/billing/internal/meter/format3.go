@@ -7,7 +7,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/project"
@@ -37,7 +37,7 @@ func (batch *Batch) bookFormat3(was *billSnapshot) *pb.BillChange {
 	before, after, booked := new(big.Int), new(big.Int), false
 	for _, s := range shares {
 		one := bill.Correction{
-			Key:      bill.CorrectionKey{Corrected: b.Key, LineID: s.ID(), BilledIn: month, Tariff: plan.Tariff{}},
+			Key:      bill.CorrectionKey{Corrected: b.Key, LineID: s.ID(), BilledIn: month, Tariff: priceplan.Tariff{}},
 			Quantity: s.Quantity,
 			Amount:   s.Amount(asset),
 			OldPrice: s.Metric.UnitPrice(asset),
@@ -84,7 +84,7 @@ func (batch *Batch) bookFormat3(was *billSnapshot) *pb.BillChange {
 }
 
 // lacksPriceFormat3 reports whether the record has a payer, and the plan has no price in an asset that could pay.
-func (batch *Batch) lacksPriceFormat3(s *SubmittedRecord, versions plan.Versions, version *plan.Version) bool {
+func (batch *Batch) lacksPriceFormat3(s *SubmittedRecord, versions priceplan.Versions, version *priceplan.Version) bool {
 	if _, payer, ok := project.PayerOf(batch.tx, s.Project, s.Resource, s.End); !ok || version.HasPrice(payer.Asset) {
 		return false
 	}
@@ -122,7 +122,7 @@ func (batch *Batch) mustBePaidFormat3() error {
 }
 
 // applyFormat3 stores a record and adds it to the totals, gauges and lines.
-func (batch *Batch) applyFormat3(s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) applyFormat3(s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	bill.Records.Insert(batch.tx.Tx, *r)
 	batch.countForCap(s, version, r)
 	month, _ := calendar.Month(r.Key.End)
@@ -131,16 +131,16 @@ func (batch *Batch) applyFormat3(s *bill.Series, version *plan.Version, r *bill.
 		m, quantity := &version.Metrics[i], r.Quantities[i]
 		switch {
 		case r.Backdated && quantity.Sign() == 0:
-		case m.Function == plan.Sum || m.Function == plan.Maximum:
+		case m.Function == priceplan.Sum || m.Function == priceplan.Maximum:
 			increase := batch.addToTotal(s, m, quantity, month, r.Month, r.Paid)
 			if isSplit {
 				cut.Add(batch.tx, r, m, increase)
 			}
-			if m.Function == plan.Maximum && month < batch.open && r.Month == 0 && batch.hasLateTotals(s, m, month) {
+			if m.Function == priceplan.Maximum && month < batch.open && r.Month == 0 && batch.hasLateTotals(s, m, month) {
 				batch.Stale = append(batch.Stale, StaleTotal{s, m, month})
 			}
 		case r.Month != 0 || r.Paid:
-		case m.Function == plan.Interval:
+		case m.Function == priceplan.Interval:
 			batch.addInterval(s, m, quantity, r.Quantities[version.BeforeIndex(i)], r.Start, month)
 		case batch.tx.Format < 3:
 			batch.SetGauge(s, batch.Versions(s.Resource, s.Plan), m.Name, quantity, r.Key.End)

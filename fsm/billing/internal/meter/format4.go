@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/format4"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -36,7 +36,7 @@ func newBatchFormat4(tx *command.Tx) batchFormat4 {
 
 // hasBreakdown reports whether usage of the series goes on a bill with a breakdown.
 func (batch *Batch) hasBreakdown(s *bill.Series) bool {
-	return batch.tx.Format >= 4 && !plan.IsUncharged(s.Plan)
+	return batch.tx.Format >= 4 && !priceplan.IsUncharged(s.Plan)
 }
 
 func (batch *Batch) loadBill(key schema.BillKey, paths schema.Paths) *format4.State {
@@ -55,7 +55,7 @@ func (batch *Batch) storeBill(st *format4.State) {
 
 // joinPart chooses the part of a record. It must be called before the lines change, and the caller
 // stores the breakdown.
-func (batch *Batch) joinPart(s *bill.Series, version *plan.Version, r *bill.Record) *format4.Breakdown {
+func (batch *Batch) joinPart(s *bill.Series, version *priceplan.Version, r *bill.Record) *format4.Breakdown {
 	key := schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}
 	funds, used := bill.FundsOfRecord(batch.timelineOf(s), r)
 	stored, ok := format4.Breakdowns.Get(batch.tx, key)
@@ -140,7 +140,7 @@ func (batch *Batch) spreadGauge(s *bill.Series, metric string, month int64, by *
 }
 
 // spreadInterval is spreadGauge for an interval, which changes from the start of a record on.
-func (batch *Batch) spreadInterval(s *bill.Series, m *plan.Metric, month int64, by *big.Int, start int64) {
+func (batch *Batch) spreadInterval(s *bill.Series, m *priceplan.Metric, month int64, by *big.Int, start int64) {
 	if stored, ok := batch.segmentedBreakdown(s, month); ok {
 		stored.Spread(bill.LineID{Metric: m.Name, Revision: m.Revision}, by, start, schema.MaxTime)
 		format4.Breakdowns.Put(batch.tx.Tx, stored)
@@ -222,7 +222,7 @@ func (batch *Batch) stopIntervals(voided []bill.Record) {
 		s := bill.AllSeries.Ref(batch.tx, r.Series)
 		version := &batch.Versions(s.Resource, s.Plan)[r.Version-1]
 		for i := range version.Metrics {
-			if m := &version.Metrics[i]; m.Function == plan.Interval && r.Month == 0 {
+			if m := &version.Metrics[i]; m.Function == priceplan.Interval && r.Month == 0 {
 				batch.spreadInterval(s, m, r.BillMonth(), schema.Sub(r.Quantities[version.BeforeIndex(i)], r.Quantities[i]), r.Start)
 			}
 		}
@@ -251,7 +251,7 @@ func (batch *Batch) chargeImportedFormat4() {
 }
 
 // applyFormat4 stores a record and adds it to the totals, gauges and lines.
-func (batch *Batch) applyFormat4(s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) applyFormat4(s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	if batch.tx.Format < 4 {
 		batch.applyFormat3(s, version, r)
 		return
@@ -276,11 +276,11 @@ func (batch *Batch) applyFormat4(s *bill.Series, version *plan.Version, r *bill.
 			continue
 		}
 		increase := batch.addToTotal(s, m, quantity, month, r.Month, r.Paid)
-		merged := m.Function == plan.Maximum && increase.Sign() > 0 && !r.Paid && batch.mergeMax(s, m, month)
+		merged := m.Function == priceplan.Maximum && increase.Sign() > 0 && !r.Paid && batch.mergeMax(s, m, month)
 		if parts != nil {
 			parts.AddRecord(r, m, increase, merged)
 		}
-		if m.Function == plan.Maximum && month < batch.open && r.Month == 0 && batch.hasLateTotals(s, m, month) {
+		if m.Function == priceplan.Maximum && month < batch.open && r.Month == 0 && batch.hasLateTotals(s, m, month) {
 			batch.Stale = append(batch.Stale, StaleTotal{s, m, month})
 		}
 	}

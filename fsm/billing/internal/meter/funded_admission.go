@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/money"
 	"acquired/fsm/project"
@@ -148,5 +148,5 @@ func (batch *Batch) hasDeferredCost(r *recordToPay, validFunds *funds.Funds) boo
 		}
 	}
 	parts := batch.costIn(validFunds.Asset, r.series, version, &r.Record)
-	return parts.Sign() > 0 && funds.PartsToMinorUnits(parts, plan.Down).Sign() == 0
+	return parts.Sign() > 0 && funds.PartsToMinorUnits(parts, priceplan.Down).Sign() == 0
 }

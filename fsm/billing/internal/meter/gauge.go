@@ -5,7 +5,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 )
@@ -15,7 +15,7 @@ import (
 // project's series in a window: its usage is Quantity, plus Rate for each millisecond since the window began.
 
 // SetGauge sets the level of a gauge from a time until its next point.
-func (batch *Batch) SetGauge(s *bill.Series, versions plan.Versions, metric string, level *big.Int, from int64) {
+func (batch *Batch) SetGauge(s *bill.Series, versions priceplan.Versions, metric string, level *big.Int, from int64) {
 	change := level
 	var until int64 // the time of the next point, or 0
 	var hasPoints, replaces bool
@@ -61,7 +61,7 @@ func (batch *Batch) SetGauge(s *bill.Series, versions plan.Versions, metric stri
 
 // changeGaugeLines adds a change of a gauge's level to its lines, from one time until another. An until of
 // 0 is open.
-func (batch *Batch) changeGaugeLines(s *bill.Series, metric string, versions plan.Versions, change *big.Int, from, until int64) {
+func (batch *Batch) changeGaugeLines(s *bill.Series, metric string, versions priceplan.Versions, change *big.Int, from, until int64) {
 	for _, line := range batch.linesFrom(bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: metric}, versions, from, until) {
 		window := bill.WindowOf(versions, &line.Key)
 		if until != 0 && until < window.From {
@@ -85,7 +85,7 @@ func (batch *Batch) changeGaugeLines(s *bill.Series, metric string, versions pla
 
 // linesFrom returns a gauge's lines for the windows that contain from and until, and all stored lines after the window
 // of from. The caller may store these lines, but no others, because newestWindows would become wrong.
-func (batch *Batch) linesFrom(gauge bill.LineKey, versions plan.Versions, from, until int64) []bill.Line {
+func (batch *Batch) linesFrom(gauge bill.LineKey, versions priceplan.Versions, from, until int64) []bill.Line {
 	first := versions.WindowAt(gauge.Metric, from)
 	last := first
 	if until != 0 {

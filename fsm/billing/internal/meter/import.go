@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -152,7 +152,7 @@ func (batch *Batch) ensureMonthKept(resource uint64, month int64) (reason string
 }
 
 // hasLateTotals reports whether usage of a month was booked in a later one.
-func (batch *Batch) hasLateTotals(s *bill.Series, m *plan.Metric, month int64) bool {
+func (batch *Batch) hasLateTotals(s *bill.Series, m *priceplan.Metric, month int64) bool {
 	for _, booked := calendar.Month(month); booked <= batch.tx.Time; _, booked = calendar.Month(booked) {
 		if bill.Totals.Ref(batch.tx, TotalIn(s, m, month, booked)) != nil {
 			return true

@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/calendar"
@@ -93,7 +93,7 @@ func (imp *labelledImport) recordsAffecting(tx *command.Tx, row *bill.Bill, peri
 // levels, which last until another record replaces them.
 func earliestUsage(tx *command.Tx, row *bill.Bill) int64 {
 	earliest := row.Key.Month
-	for _, line := range row.LineUsages(tx, plan.VersionsOf(tx, row.Key.Resource, row.Key.Plan), tx.Time) {
+	for _, line := range row.LineUsages(tx, priceplan.VersionsOf(tx, row.Key.Resource, row.Key.Plan), tx.Time) {
 		if line.Metric.IsContinuous() {
 			return 0
 		}

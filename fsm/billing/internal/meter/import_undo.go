@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -132,7 +132,7 @@ func (batch *Batch) restoreHistory(r bill.Record) {
 		return
 	}
 	s := *bill.AllSeries.Ref(batch.tx, r.Series)
-	s.Plan += plan.UnchargedSuffix
+	s.Plan += priceplan.UnchargedSuffix
 	r.Origin = bill.ImportOrigin{ID: r.Origin.History}
 	batch.CountAgain(s, r)
 }

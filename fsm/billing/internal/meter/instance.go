@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 )
@@ -85,7 +85,7 @@ func (batch *Batch) indexInstances(project uint64) {
 }
 
 // setGauges applies the levels of a record to its instance.
-func (batch *Batch) setGauges(s *bill.Series, version *plan.Version, quantities []*big.Int, at int64) {
+func (batch *Batch) setGauges(s *bill.Series, version *priceplan.Version, quantities []*big.Int, at int64) {
 	others, isIndexed := batch.siblingSeries(s)
 	if !isIndexed {
 		instances.Put(batch.tx.Tx, instanceSeries{InstanceOf(&s.SeriesNames), s.ID})
@@ -93,7 +93,7 @@ func (batch *Batch) setGauges(s *bill.Series, version *plan.Version, quantities 
 	versions := batch.Versions(s.Resource, s.Plan)
 	next := batch.nextPoint(others, at)
 	for i := range version.Metrics {
-		if m := &version.Metrics[i]; m.Function == plan.Gauge {
+		if m := &version.Metrics[i]; m.Function == priceplan.Gauge {
 			if quantities[i].Sign() != 0 {
 				batch.stopGaugeBy(s, m.Name, at, next)
 			}

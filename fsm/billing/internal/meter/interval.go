@@ -4,7 +4,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -39,9 +39,9 @@ func LevelTimes(level *big.Int, nanos int64) *big.Int {
 }
 
 // followIntervals counts all intervals of a record.
-func (batch *Batch) followIntervals(s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) followIntervals(s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	for i := range version.Metrics {
-		if m := &version.Metrics[i]; m.Function == plan.Interval {
+		if m := &version.Metrics[i]; m.Function == priceplan.Interval {
 			current := r.Quantities[i]
 			before := r.Quantities[version.BeforeIndex(i)]
 			batch.addInterval(s, m, current, before, r.Start, r.BillMonth())
@@ -51,7 +51,7 @@ func (batch *Batch) followIntervals(s *bill.Series, version *plan.Version, r *bi
 }
 
 // addInterval counts a record of an interval in the month in which it ends.
-func (batch *Batch) addInterval(s *bill.Series, m *plan.Metric, current, before *big.Int, start, month int64) {
+func (batch *Batch) addInterval(s *bill.Series, m *priceplan.Metric, current, before *big.Int, start, month int64) {
 	key := bill.TotalKey{Series: s.ID, Month: month, Metric: m.Name, Revision: m.Revision}
 	old, ok := bill.Totals.Get(batch.tx, key)
 	if !ok {
@@ -72,10 +72,10 @@ func (batch *Batch) addInterval(s *bill.Series, m *plan.Metric, current, before 
 }
 
 // intervalWarning returns a warning if a record ends more than is known to be running.
-func (batch *Batch) intervalWarning(s *bill.Series, version *plan.Version, r *bill.Record) string {
+func (batch *Batch) intervalWarning(s *bill.Series, version *priceplan.Version, r *bill.Record) string {
 	month, _ := calendar.Month(r.Key.End)
 	for i := range version.Metrics {
-		if m := &version.Metrics[i]; m.Function == plan.Interval {
+		if m := &version.Metrics[i]; m.Function == priceplan.Interval {
 			was, _ := bill.Totals.Get(batch.tx, TotalIn(s, m, month, 0))
 			if r.Start >= was.Since && r.Quantities[version.BeforeIndex(i)].Cmp(schema.OrZero(was.Level)) > 0 {
 				return fault.Phrasef("this record stops more %s than is running, which lowers the charge: send the missing start record, or void this one if it is a duplicate stop",

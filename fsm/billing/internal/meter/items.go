@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/convert"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 )
@@ -18,7 +18,7 @@ import (
 
 // hasItems reports whether usage of the series goes on a bill with items.
 func (batch *Batch) hasItems(s *bill.Series) bool {
-	return batch.tx.Format >= item.Format && !plan.IsUncharged(s.Plan) && !batch.paidOnly
+	return batch.tx.Format >= item.Format && !priceplan.IsUncharged(s.Plan) && !batch.paidOnly
 }
 
 // counterOf returns the counter for a series' bill. The first call must come before the bill's lines change.
@@ -72,7 +72,7 @@ func (batch *Batch) changeGauge(s *bill.Series, metric string, month int64, by *
 }
 
 // changeInterval is changeGauge for an interval, which changes from the start of a record on.
-func (batch *Batch) changeInterval(s *bill.Series, m *plan.Metric, month int64, by *big.Int, start int64) {
+func (batch *Batch) changeInterval(s *bill.Series, m *priceplan.Metric, month int64, by *big.Int, start int64) {
 	if !batch.hasItems(s) {
 		batch.spreadInterval(s, m, month, by, start)
 		return
@@ -119,7 +119,7 @@ func (batch *Batch) leaveItems(list []bill.Record) error {
 }
 
 // joinItems adds the sums of a record to its item. It must be called before the lines change.
-func (batch *Batch) joinItems(s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) joinItems(s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	batch.sealIntervals(s, version, r)
 	if r.JoinsPart(version) {
 		counter := batch.counterOf(s, r.BillMonth())
@@ -129,14 +129,14 @@ func (batch *Batch) joinItems(s *bill.Series, version *plan.Version, r *bill.Rec
 	batch.noteCorrected(s, r)
 }
 
-func (batch *Batch) sealIntervals(s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) sealIntervals(s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	if hasIntervals(version, r) {
 		batch.sealBefore(s, r.BillMonth())
 	}
 }
 
 // hasIntervals reports whether a record has intervals, whose previous levels follow the quantities of the metrics.
-func hasIntervals(version *plan.Version, r *bill.Record) bool {
+func hasIntervals(version *priceplan.Version, r *bill.Record) bool {
 	return len(r.Quantities) > len(version.Metrics)
 }
 

@@ -2,7 +2,7 @@ package meter
 
 import (
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 )
 
@@ -10,7 +10,7 @@ import (
 // budget and rounding as if it had arrived in time. Like a void, it is shown as a correction on the first open bill.
 
 // admitLate reports whether a record of a closed month can be counted.
-func (batch *Batch) admitLate(s *bill.Series, version *plan.Version, r *bill.Record, options CountOptions) bool {
+func (batch *Batch) admitLate(s *bill.Series, version *priceplan.Version, r *bill.Record, options CountOptions) bool {
 	// A record of a gauge is admitted without IntoOpen, because the level that it sets continues into the open months.
 	hasGauges := batch.tx.Format >= 3 && !options.paid && len(version.Gauges()) > 0
 	isAdmitted := (options.IntoOpen || hasGauges) && batch.tx.Time < bill.RecordKeptUntil(batch.tx, s.Resource, r.Key.End)
@@ -36,16 +36,16 @@ func (batch *Batch) isLate(s *bill.Series, r *bill.Record) bool {
 }
 
 // saveBeforeLateRecord saves what a late record is about to change of a closed statement. SetGauge does so for gauges.
-func (batch *Batch) saveBeforeLateRecord(s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) saveBeforeLateRecord(s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	month := r.BillMonth()
 	for i := range version.Metrics {
 		m := &version.Metrics[i]
-		if m.Function == plan.Gauge {
+		if m.Function == priceplan.Gauge {
 			continue
 		}
 		batch.WatchBill(s, month)
 		batch.saveClosed(s, month)
-		if m.Function != plan.Maximum {
+		if m.Function != priceplan.Maximum {
 			continue
 		}
 		// The record may take the instance's maximum over from another person.

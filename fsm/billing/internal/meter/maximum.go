@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 )
@@ -15,7 +15,7 @@ import (
 // labels). Each record's daily item is charged for its "raise": the amount by which the record increased the maximum.
 
 // countMaximum adds a record's max to its total, line and item.
-func (batch *Batch) countMaximum(s *bill.Series, m *plan.Metric, r *bill.Record, quantity *big.Int) {
+func (batch *Batch) countMaximum(s *bill.Series, m *priceplan.Metric, r *bill.Record, quantity *big.Int) {
 	month, _ := calendar.Month(r.Key.End)
 	raised := batch.addToTotal(s, m, quantity, month, r.Month, r.Paid)
 	// If the instance has other series, only the amount above their greatest maximum is a raise.
@@ -44,7 +44,7 @@ func (batch *Batch) countMaximum(s *bill.Series, m *plan.Metric, r *bill.Record,
 
 // seriesOfMaximum returns the series whose records recountRaises needs.
 func (batch *Batch) seriesOfMaximum(total StaleTotal) []bill.SeriesID {
-	if !batch.hasItems(total.series) || total.metric.Function != plan.Maximum {
+	if !batch.hasItems(total.series) || total.metric.Function != priceplan.Maximum {
 		return nil
 	}
 	if merged := MergedSeries(batch.tx, total.series, total.metric, total.month); merged != nil {

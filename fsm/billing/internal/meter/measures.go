@@ -5,15 +5,15 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 )
 
 // checkMeasures returns a reason to reject a record, or "". It rejects a record if no term of the plan applies to its
 // measures, or if a term would multiply several negative measures.
-func checkMeasures(version *plan.Version, measures []plan.Measure) (reason string) {
+func checkMeasures(version *priceplan.Version, measures []priceplan.Measure) (reason string) {
 	reason = reasonNoMetric
 	for i := range version.Metrics {
-		for _, terms := range [...][]plan.Term{version.Metrics[i].Terms, version.Metrics[i].Before} {
+		for _, terms := range [...][]priceplan.Term{version.Metrics[i].Terms, version.Metrics[i].Before} {
 			for _, t := range terms {
 				var found int
 				var negatives []string
@@ -41,16 +41,16 @@ func checkMeasures(version *plan.Version, measures []plan.Measure) (reason strin
 }
 
 // warningFor returns why a record that is about to be counted may not do what its sender expects.
-func (batch *Batch) warningFor(s *bill.Series, version *plan.Version, quantities []*big.Int, at int64) string {
+func (batch *Batch) warningFor(s *bill.Series, version *priceplan.Version, quantities []*big.Int, at int64) string {
 	for i := range version.Metrics {
 		m := &version.Metrics[i]
-		if quantities[i].Sign() < 0 && (m.Function == plan.Maximum || m.Function == plan.Gauge) {
-			return "a negative " + plan.FunctionNames[m.Function] + " (" + m.Name + ") does not take back an earlier record: use acquired usage void"
+		if quantities[i].Sign() < 0 && (m.Function == priceplan.Maximum || m.Function == priceplan.Gauge) {
+			return "a negative " + priceplan.FunctionNames[m.Function] + " (" + m.Name + ") does not take back an earlier record: use acquired usage void"
 		}
 	}
 	for i := range version.Metrics {
 		m := &version.Metrics[i]
-		if quantities[i].Sign() < 0 && m.Function == plan.Sum && len(m.Before) == 0 {
+		if quantities[i].Sign() < 0 && m.Function == priceplan.Sum && len(m.Before) == 0 {
 			return "the negative " + m.Name + " is a credit: to take back a record, use acquired usage void"
 		}
 	}

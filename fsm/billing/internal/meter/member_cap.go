@@ -5,7 +5,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -86,7 +86,7 @@ func addUse(tx *command.Tx, key funds.MemberKey, parts *big.Int) {
 }
 
 // countForCap adds a record on a bill to the use of its consumer.
-func (batch *Batch) countForCap(s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) countForCap(s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	if r.Paid || s.Consumer == "" {
 		return
 	}
@@ -94,7 +94,7 @@ func (batch *Batch) countForCap(s *bill.Series, version *plan.Version, r *bill.R
 	if hasPerson {
 		cappedRecords.Put(batch.tx.Tx, cappedRecord{r.Key, person, capCharge{cost: new(big.Int)}})
 	}
-	if plan.IsUncharged(s.Plan) {
+	if priceplan.IsUncharged(s.Plan) {
 		return
 	}
 	if caps := capsCounting(batch.tx, r.Project, r.Key.End); caps != nil {
@@ -113,7 +113,7 @@ func (batch *Batch) KeepConsumer(r *bill.Record) {
 	}
 }
 
-func (batch *Batch) chargeRecord(caps *funds.ProjectCaps, member tree.Ref, s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) chargeRecord(caps *funds.ProjectCaps, member tree.Ref, s *bill.Series, version *priceplan.Version, r *bill.Record) {
 	if member.Find(batch.tx) == nil {
 		return
 	}
@@ -127,20 +127,20 @@ func (batch *Batch) chargeRecord(caps *funds.ProjectCaps, member tree.Ref, s *bi
 
 // costIn returns the price of a record's sums, in parts. Maxima and gauges have no price of their own.
 // It rounds up, so that thirds add up to a whole unit as they do on the bill.
-func (batch *Batch) costIn(asset string, s *bill.Series, version *plan.Version, r *bill.Record) *big.Int {
+func (batch *Batch) costIn(asset string, s *bill.Series, version *priceplan.Version, r *bill.Record) *big.Int {
 	kv.MeterOf(batch.tx).Charge(version.WorkOfQuantities())
 	versions := batch.Versions(s.Resource, s.Plan)
 	class := funds.ClassAt(batch.tx, s.ProjectPath, r.Start)
 	month, _ := calendar.Month(r.Key.End)
 	total := new(big.Rat)
 	for i := range version.Metrics {
-		if m := &version.Metrics[i]; m.Function == plan.Sum && r.Quantities[i].Sign() != 0 {
+		if m := &version.Metrics[i]; m.Function == priceplan.Sum && r.Quantities[i].Sign() != 0 {
 			revision, priced := bill.PricedMetric(batch.tx, versions, r.Project, m.Name, m.Revision, month)
 			total.Add(total, revision.Price(priced.ForClass(class), asset, r.Quantities[i]))
 		}
 	}
 	total = version.InMinorUnits(asset, total)
-	return plan.Round(total.Mul(total, new(big.Rat).SetInt(schema.Pow10(9))), plan.Up)
+	return priceplan.Round(total.Mul(total, new(big.Rat).SetInt(schema.Pow10(9))), priceplan.Up)
 }
 
 // uncountForCap takes back what a record that has been deleted added to its consumer's use.
@@ -192,10 +192,10 @@ func chargePurchase(tx *command.Tx, caps *funds.ProjectCaps, member *tree.Node, 
 
 // add changes the cost, which never falls below 0: the purchase may have runs from before the period.
 func (c cappedPurchase) add(tx *command.Tx, parts *big.Int) {
-	before := funds.PartsToMinorUnits(c.cost, plan.Down)
+	before := funds.PartsToMinorUnits(c.cost, priceplan.Down)
 	c.cost = schema.AtLeastZero(schema.Add(c.cost, parts))
 	cappedPurchases.Put(tx.Tx, c)
-	change := schema.Sub(funds.PartsToMinorUnits(c.cost, plan.Down), before)
+	change := schema.Sub(funds.PartsToMinorUnits(c.cost, priceplan.Down), before)
 	addUse(tx, c.of, change.Mul(change, schema.Pow10(9)))
 }
 

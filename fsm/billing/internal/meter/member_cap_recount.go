@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -166,7 +166,7 @@ func startCapPeriod(tx *command.Tx, caps *funds.ProjectCaps, list []bill.Record)
 }
 
 func countsForCaps(s *bill.Series) bool {
-	return s != nil && s.Consumer != "" && !plan.IsUncharged(s.Plan)
+	return s != nil && s.Consumer != "" && !priceplan.IsUncharged(s.Plan)
 }
 
 // recountBilled counts a billed record against a cap. It uses the member stored by an earlier count, if there is one.

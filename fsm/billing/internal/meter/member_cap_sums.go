@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -53,13 +53,13 @@ func firstCapSumKey(project uint64) capSumKey {
 var capSums = kv.NewTable(&schema.Tables, "usage/cap_sum", (*capSum).fields, func(s capSum) capSumKey { return s.key }, 0)
 
 // cost returns the price of quantities in parts.
-func (s *capSum) cost(quantities []*big.Int, rounding plan.Rounding) *big.Int {
+func (s *capSum) cost(quantities []*big.Int, rounding priceplan.Rounding) *big.Int {
 	var cost, term big.Int
 	for i, quantity := range quantities {
 		cost.Add(&cost, term.Mul(quantity, s.prices[i]))
 	}
 	_, rest := cost.DivMod(&cost, s.divisor, &term)
-	if rounding == plan.Up && rest.Sign() != 0 {
+	if rounding == priceplan.Up && rest.Sign() != 0 {
 		cost.Add(&cost, big.NewInt(1))
 	}
 	return &cost
@@ -85,7 +85,7 @@ func countCapSums(tx *command.Tx, caps *funds.ProjectCaps, project path.Path) (f
 	s := &capSummer{Batch: NewBatch(tx), caps: caps, project: project, priced: make(map[capSumKey]*capSum)}
 	month, _ := calendar.Month(caps.Start)
 	for row := range daily.OfProject(tx, caps.Project, month, schema.MaxTime) {
-		if !row.Key.Paid && !plan.IsUncharged(row.Key.Plan) {
+		if !row.Key.Paid && !priceplan.IsUncharged(row.Key.Plan) {
 			s.rows = append(s.rows, row)
 		}
 	}
@@ -154,12 +154,12 @@ func (s *capSummer) costOf(row *daily.Row, total *daily.Sum) *big.Int {
 	key.usage.Month = bill.UsageMonth(row.Key.Month, row.Key.Late)
 	if key.usage.Month >= s.from {
 		row.ReadTotal(total)
-		return s.pricesOf(key).cost(total.Quantities, plan.Up)
+		return s.pricesOf(key).cost(total.Quantities, priceplan.Up)
 	}
 	cost := new(big.Int)
 	for day, sum := range row.Days() {
 		if day >= s.from && row.Key.Late == 0 {
-			cost.Add(cost, s.pricesOf(key).cost(sum.Quantities, plan.Up))
+			cost.Add(cost, s.pricesOf(key).cost(sum.Quantities, priceplan.Up))
 		}
 	}
 	return cost
@@ -210,13 +210,13 @@ func (batch *Batch) uncountFromCapSums(r *bill.Record) bool {
 	batch.persons[r.Seen] = daily.Person(batch.tx, r.Person)
 	var quantities []*big.Int
 	for i, m := range batch.Versions(s.Resource, s.Plan)[r.Version-1].Metrics {
-		if m.Function == plan.Sum {
+		if m.Function == priceplan.Sum {
 			quantities = append(quantities, r.Quantities[i])
 		}
 	}
 	member := funds.MemberKey{Project: r.Project, Member: r.Person}
 	if funds.MemberUses.Ref(batch.tx, member) != nil {
-		addUse(batch.tx, member, schema.Sub(nil, sum.cost(quantities, plan.Down))) // so that the rest stays rounded up
+		addUse(batch.tx, member, schema.Sub(nil, sum.cost(quantities, priceplan.Down))) // so that the rest stays rounded up
 	}
 	return true
 }

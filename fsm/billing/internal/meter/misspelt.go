@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/kv"
 )
 
@@ -18,7 +18,7 @@ const misspeltMeasureFormat = 10
 const workOfComparingNames = 2
 
 // hasMisspeltMeasure reports whether a record lacks a priced measure, and has an unused, non-zero one of nearly that name.
-func (batch *Batch) hasMisspeltMeasure(version *plan.Version, measures []plan.Measure) bool {
+func (batch *Batch) hasMisspeltMeasure(version *priceplan.Version, measures []priceplan.Measure) bool {
 	missing := missingPricedMeasures(version, measures)
 	if len(missing) == 0 {
 		return false
@@ -35,16 +35,16 @@ func (batch *Batch) hasMisspeltMeasure(version *plan.Version, measures []plan.Me
 	return false
 }
 
-func missingPricedMeasures(version *plan.Version, measures []plan.Measure) (missing []string) {
+func missingPricedMeasures(version *priceplan.Version, measures []priceplan.Measure) (missing []string) {
 	for i := range version.Metrics {
 		metric := &version.Metrics[i]
-		if !slices.ContainsFunc(metric.Prices, func(p plan.Price) bool { return !p.Amount.IsZero() }) {
+		if !slices.ContainsFunc(metric.Prices, func(p priceplan.Price) bool { return !p.Amount.IsZero() }) {
 			continue
 		}
-		for _, terms := range [...][]plan.Term{metric.Terms, metric.Before} {
+		for _, terms := range [...][]priceplan.Term{metric.Terms, metric.Before} {
 			for _, term := range terms {
 				for _, name := range term.Measures {
-					if !slices.ContainsFunc(measures, func(m plan.Measure) bool { return m.Name == name }) {
+					if !slices.ContainsFunc(measures, func(m priceplan.Measure) bool { return m.Name == name }) {
 						missing = append(missing, name)
 					}
 				}
@@ -54,9 +54,9 @@ func missingPricedMeasures(version *plan.Version, measures []plan.Measure) (miss
 	return missing
 }
 
-func usesMeasure(version *plan.Version, name string) bool {
-	hasMeasure := func(t plan.Term) bool { return slices.Contains(t.Measures, name) }
-	return slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool {
+func usesMeasure(version *priceplan.Version, name string) bool {
+	hasMeasure := func(t priceplan.Term) bool { return slices.Contains(t.Measures, name) }
+	return slices.ContainsFunc(version.Metrics, func(m priceplan.Metric) bool {
 		return slices.ContainsFunc(m.Terms, hasMeasure) || slices.ContainsFunc(m.Before, hasMeasure)
 	})
 }

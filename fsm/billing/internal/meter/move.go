@@ -5,7 +5,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/tree"
@@ -55,11 +55,11 @@ func (batch *Batch) CheckMovable(r *bill.Record, target *tree.Node) error {
 	switch {
 	case batch.tx.Time >= bill.RecordKeptUntil(batch.tx, s.Resource, r.Key.End):
 		return fault.Conflict.New("run %s is too old to be moved: the records of %s are no longer kept", r.ID, schema.MonthName(r.Key.End))
-	case slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.IsContinuous() }):
+	case slices.ContainsFunc(version.Metrics, func(m priceplan.Metric) bool { return m.IsContinuous() }):
 		return fault.Conflict.New("run %s cannot be moved, because the plan %s has a gauge or an interval: void it, and submit a corrected record", r.ID, s.Plan)
-	case version.FailWithoutPrice && !plan.IsUncharged(s.Plan) && batch.lacksPrice(target.NodeID, inTarget, versions, version):
+	case version.FailWithoutPrice && !priceplan.IsUncharged(s.Plan) && batch.lacksPrice(target.NodeID, inTarget, versions, version):
 		return fault.Conflict.New("run %s cannot be moved: the plan %s has no price in the asset that %s pays in", r.ID, s.Plan, target.Path)
-	case !plan.IsUncharged(s.Plan) && !batch.hasFundsFor(s.MovedTo(target), &moved) && batch.isCharged(s, r):
+	case !priceplan.IsUncharged(s.Plan) && !batch.hasFundsFor(s.MovedTo(target), &moved) && batch.isCharged(s, r):
 		return fault.Conflict.New("run %s cannot be moved: %s had no funds for %s when it ran, so it would be free. Give the project funds that start by %s, or refund the job",
 			r.ID, target.Path, s.ResourcePath, calendar.Format(r.Key.End)[:10])
 	}
@@ -70,7 +70,7 @@ func (batch *Batch) CheckMovable(r *bill.Record, target *tree.Node) error {
 // month is corrected, so that its funds and its budget apply. If the project had no funds yet, the record
 // is billed in the first open month, because a move must not make a job free.
 func (batch *Batch) MonthAfterMove(to *bill.Series, r *bill.Record) int64 {
-	if month, _ := calendar.Month(r.Key.End); month >= batch.open || plan.IsUncharged(to.Plan) {
+	if month, _ := calendar.Month(r.Key.End); month >= batch.open || priceplan.IsUncharged(to.Plan) {
 		return 0
 	}
 	if batch.tx.Format >= item.Format && batch.timelineOf(to).During(r.Used()).Asset != "" {

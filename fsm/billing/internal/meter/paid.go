@@ -6,8 +6,8 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -26,14 +26,14 @@ import (
 type Paid struct {
 	Project, Resource path.Path
 	// Plan and Corrections have the price.
-	Plan        plan.ID
-	Corrections plan.Corrections
+	Plan        priceplan.ID
+	Corrections priceplan.Corrections
 	// Source and ID name the record: of a source, each id is counted once.
 	Source, ID                string
 	Instance, Space, Consumer string
 	// Start and End are log times.
 	Start, End int64
-	Measures   []plan.Measure
+	Measures   []priceplan.Measure
 	// Charge lets a void refund the usage. Without it, the record cannot be voided.
 	Charge *PaidCharge
 	// Person is the principal against whose cap the Charge counts.
@@ -44,7 +44,7 @@ type Paid struct {
 type PaidCharge struct {
 	// Item has no Purchase if the usage is free.
 	Item Item
-	// Cost is in parts (10^-9 of a minor unit), as plan.Version.Cost returns it.
+	// Cost is in parts (10^-9 of a minor unit), as priceplan.Version.Cost returns it.
 	Cost money.Amount
 	// NamedAccount is true if the person chose the paying account. Such usage does not count against a cap.
 	NamedAccount bool
@@ -54,7 +54,7 @@ type PaidCharge struct {
 type recordCharge struct {
 	record bill.SeenKey
 	PaidCharge
-	corrections plan.Corrections
+	corrections priceplan.Corrections
 }
 
 func (c *recordCharge) fields(f kv.Fields) kv.Fields {

@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/acl/past"
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
@@ -57,7 +57,7 @@ func (a *attribution) personOf(tx *command.Tx, s *bill.Series, r *bill.Record) t
 }
 
 // identifySeries sets the id of a new record's series, with the period of its consumer.
-func (batch *Batch) identifySeries(series *bill.Series, s *SubmittedRecord, key bill.SeenKey, version *plan.Version, quantities []*big.Int) {
+func (batch *Batch) identifySeries(series *bill.Series, s *SubmittedRecord, key bill.SeenKey, version *priceplan.Version, quantities []*big.Int) {
 	if batch.tx.Format < tenure.Format || s.Consumer == "" {
 		series.ID = series.Hash()
 		return

@@ -32,7 +32,7 @@ func (it *Item) fields(f kv.Fields) kv.Fields {
 	return f.Text(&it.Purchase).With(it.ID.Fields, it.Group.Fields)
 }
 
-// itemRefunds has amounts in parts: 10^-9 of a minor unit, as plan.Version.Cost returns them.
+// itemRefunds has amounts in parts: 10^-9 of a minor unit, as priceplan.Version.Cost returns them.
 type itemRefunds struct {
 	key itemKey
 	// total is what was given back for the item, or for its members.

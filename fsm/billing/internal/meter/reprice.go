@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -39,14 +39,14 @@ var PreviewPrice = command.DefineQuery(&schema.Commands, "usage.preview_price", 
 const maxRepriced = 20_000
 
 // DescribeCorrectedPrices lists the prices that replace those of a plan's metric.
-func DescribeCorrectedPrices(r kv.Reader, version *plan.Version, m *plan.Metric) (list []*pb.CorrectedPrice) {
-	revision := plan.ID{Resource: version.ID.Resource, Name: version.ID.Name, Version: m.Revision}
-	first := plan.PriceKey{Revision: revision, Metric: m.Name}
-	end := plan.PriceKey{Revision: revision, Metric: m.Name, Month: schema.MaxTime}
-	for c := range plan.CorrectedPrices.Between(r, first, end) {
+func DescribeCorrectedPrices(r kv.Reader, version *priceplan.Version, m *priceplan.Metric) (list []*pb.CorrectedPrice) {
+	revision := priceplan.ID{Resource: version.ID.Resource, Name: version.ID.Name, Version: m.Revision}
+	first := priceplan.PriceKey{Revision: revision, Metric: m.Name}
+	end := priceplan.PriceKey{Revision: revision, Metric: m.Name, Month: schema.MaxTime}
+	for c := range priceplan.CorrectedPrices.Between(r, first, end) {
 		for _, one := range c.Prices {
 			if one.Amount != m.ForClass(one.Class).UnitPrice(one.Asset) {
-				amount := schema.TrimZeros(one.Amount.Format(plan.PriceScale))
+				amount := schema.TrimZeros(one.Amount.Format(priceplan.PriceScale))
 				month := schema.MonthName(c.Key.Month)
 				list = append(list, &pb.CorrectedPrice{Month: month, Asset: one.Asset, Amount: amount, Class: one.Class})
 			}
@@ -66,7 +66,7 @@ func mayPreviewPrice(_ kv.Reader, req *pb.CorrectPriceRequest) ([]command.Need, 
 	if err := cmp.Or(schema.CheckName("plan", req.Name), schema.CheckName("metric", req.Metric)); err != nil {
 		return nil, err
 	}
-	if _, err := money.Parse(req.Price, plan.PriceScale); err != nil {
+	if _, err := money.Parse(req.Price, priceplan.PriceScale); err != nil {
 		return nil, fault.In("price", err)
 	}
 	if _, _, err := correctedMonths(req, 0); err != nil {
@@ -120,14 +120,14 @@ func (batch *Batch) repriceAtOnce(req *pb.CorrectPriceRequest) error {
 		}
 	}
 	for _, p := range prices {
-		plan.CorrectedPrices.Put(batch.tx.Tx, p)
+		priceplan.CorrectedPrices.Put(batch.tx.Tx, p)
 	}
 	batch.scheduleRepriced(job.Metric)
 	return nil
 }
 
 // planRepricing checks a correction, and returns it with the new prices.
-func (batch *Batch) planRepricing(req *pb.CorrectPriceRequest) (job bill.Repricing, changed []plan.CorrectedPrice, err error) {
+func (batch *Batch) planRepricing(req *pb.CorrectPriceRequest) (job bill.Repricing, changed []priceplan.CorrectedPrice, err error) {
 	resource, err := schema.FindResource(batch.tx, req.Resource)
 	if err != nil {
 		return job, nil, err
@@ -135,7 +135,7 @@ func (batch *Batch) planRepricing(req *pb.CorrectPriceRequest) (job bill.Reprici
 	versions := batch.Versions(resource.NodeID, req.Name)
 	onlyIndex := versions.IndexOf(req.Version)
 	if len(versions) == 0 || req.Version != 0 && onlyIndex < 0 {
-		return job, nil, plan.VersionNotFound(req.Resource, req.Name, req.Version)
+		return job, nil, priceplan.VersionNotFound(req.Resource, req.Name, req.Version)
 	}
 	from, until, _ := correctedMonths(req, batch.tx.Time)
 	if _, nextMonth := calendar.Month(batch.tx.Time); until > nextMonth {
@@ -159,8 +159,8 @@ func (batch *Batch) planRepricing(req *pb.CorrectPriceRequest) (job bill.Reprici
 			if err != nil {
 				return job, nil, err
 			}
-			key := plan.PriceKey{Revision: version.ID, Metric: m.Name, Month: month}
-			changed = append(changed, plan.CorrectedPrice{Key: key, Prices: prices})
+			key := priceplan.PriceKey{Revision: version.ID, Metric: m.Name, Month: month}
+			changed = append(changed, priceplan.CorrectedPrice{Key: key, Prices: prices})
 		}
 	}
 	if len(changed) == 0 {
@@ -196,7 +196,7 @@ func (batch *Batch) scheduleRepriced(metric string) {
 	})
 	isRepriced := func(one bill.LineUsage) bool {
 		// A sum of 0 can consist of positive and negative daily items, whose costs still change.
-		mayCancelOut := batch.tx.Format >= item.Format && one.Metric.Function == plan.Sum
+		mayCancelOut := batch.tx.Format >= item.Format && one.Metric.Function == priceplan.Sum
 		return one.Key.Metric == metric && (one.Quantity.Sign() != 0 || mayCancelOut)
 	}
 	for _, s := range batch.snapshots {

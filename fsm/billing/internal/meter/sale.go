@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/calendar"
@@ -59,7 +59,7 @@ func (batch *Batch) Quote(s *SubmittedRecord, key schema.ProjectPlanKey) (*Quote
 	payee, _ := funds.PayeeOf(batch.tx, versions, validFunds.Asset, batch.tx.Time)
 	validFunds.Payee = payee.Path
 	month, _ := calendar.Month(s.End)
-	tariff := plan.Tariff{Asset: validFunds.Asset, Class: validFunds.Class}
+	tariff := priceplan.Tariff{Asset: validFunds.Asset, Class: validFunds.Class}
 	cost := bill.CostOf(batch.tx, versions, key.Project, month, tariff, quantities)
 	quote := &Quote{Funds: validFunds, Cost: cost, CapParts: &cost.Parts, CapAsset: validFunds.Asset}
 	caps := capsCounting(batch.tx, key.Project, s.End)
@@ -72,10 +72,10 @@ func (batch *Batch) Quote(s *SubmittedRecord, key schema.ProjectPlanKey) (*Quote
 }
 
 // sumsIn returns the record's quantity of each metric.
-func (s *SubmittedRecord) sumsIn(version *plan.Version) ([]bill.LineQuantity, error) {
+func (s *SubmittedRecord) sumsIn(version *priceplan.Version) ([]bill.LineQuantity, error) {
 	var planMeasures []string
 	for _, m := range version.Metrics {
-		if m.Function != plan.Sum {
+		if m.Function != priceplan.Sum {
 			return nil, fault.Invalid.New("plan %s of %s cannot be used for sales: all its metrics must be sums, and %s is not", s.Plan, s.Resource, m.Name)
 		}
 		for _, term := range m.Terms {

@@ -4,7 +4,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
@@ -99,10 +99,10 @@ func (s *Sizes) resourcesUnder(resource path.Path, quotaUnit unit.Unit) []sizedR
 // as a surcharge for backups, would count the same files again. Later versions cannot change a gauge's terms.
 func sizeGauges(r kv.Reader, resource uint64, quotaUnit unit.Unit) map[string]sizeGauge {
 	gauges := make(map[string]sizeGauge)
-	for version := range plan.Table.Between(r, plan.ID{Resource: resource}, plan.ID{Resource: resource + 1}) {
+	for version := range priceplan.Table.Between(r, priceplan.ID{Resource: resource}, priceplan.ID{Resource: resource + 1}) {
 		for _, m := range version.Metrics {
 			_, found := gauges[version.ID.Name]
-			if found || m.Function != plan.Gauge || len(m.Terms) != 1 {
+			if found || m.Function != priceplan.Gauge || len(m.Terms) != 1 {
 				continue
 			}
 			term := m.Terms[0]

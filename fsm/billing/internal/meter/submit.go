@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/command"
@@ -116,7 +116,7 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 		batch.original = original.Key
 		result := &pb.UsageResult{State: outcomeDuplicate, Differs: original.ContentHash != s.contentHash(), FirstIndex: original.Key.ID.Index}
 		mayBeHistory := batch.tx.Format >= 3 && !options.uncharged && !result.Differs
-		if mayBeHistory && plan.IsUncharged(bill.AllSeries.Ref(batch.tx, original.Series).Plan) {
+		if mayBeHistory && priceplan.IsUncharged(bill.AllSeries.Ref(batch.tx, original.Series).Plan) {
 			if options.imported {
 				return batch.chargeHistory(s, original, options.origin.ID)
 			}

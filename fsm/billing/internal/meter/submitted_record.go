@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -38,8 +38,8 @@ func (s *SubmittedRecord) fields(f kv.Fields) kv.Fields {
 func (s *SubmittedRecord) encode() []byte { return kv.Append(make([]byte, 0, 256), s.fields) }
 
 // ScaledMeasures returns the measures in units of 10^-digits, or false if one has more decimal places.
-func (s *SubmittedRecord) ScaledMeasures(digits uint8) (all []plan.Measure, ok bool) {
-	all = make([]plan.Measure, 0, len(s.Measures))
+func (s *SubmittedRecord) ScaledMeasures(digits uint8) (all []priceplan.Measure, ok bool) {
+	all = make([]priceplan.Measure, 0, len(s.Measures))
 	for _, m := range s.Measures {
 		whole, fraction, _ := strings.Cut(m.Quantity, ".")
 		if len(fraction) > int(digits) {
@@ -52,7 +52,7 @@ func (s *SubmittedRecord) ScaledMeasures(digits uint8) (all []plan.Measure, ok b
 		} else {
 			n.SetString(text, 10)
 		}
-		all = append(all, plan.Measure{Name: m.Name, Quantity: n})
+		all = append(all, priceplan.Measure{Name: m.Name, Quantity: n})
 	}
 	return all, true
 }

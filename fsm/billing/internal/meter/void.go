@@ -10,8 +10,8 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -101,7 +101,7 @@ func checkNoneRevived(tx *command.Tx, list []bill.Record) error {
 		if schema.IsSameNode(tx, s.ProjectPath, s.Project) {
 			continue
 		}
-		for _, metric := range plan.VersionsOf(tx, s.Resource, s.Plan).Gauges() {
+		for _, metric := range priceplan.VersionsOf(tx, s.Resource, s.Plan).Gauges() {
 			if _, runs := RunningPoint(tx, bill.PointKey{Series: s.ID, Metric: metric, From: schema.MaxTime}); runs {
 				return fault.Conflict.New("cannot void record %s alone: an instance of a removed project would be left running; also void the record that started it",
 					fault.Quote(r.ID)).With("id", r.ID)
@@ -271,9 +271,9 @@ func (batch *Batch) uncount(list []bill.Record) error {
 			// A sum can be subtracted. A maximum or an interval has to be recomputed from the remaining records.
 			m, q := &version.Metrics[i], r.Quantities[i]
 			switch {
-			case m.Function == plan.Sum:
+			case m.Function == priceplan.Sum:
 				batch.adjustTotal(s, m, month, r.Month, new(big.Int).Neg(q))
-			case m.Function == plan.Maximum && q.Sign() > 0, m.Function == plan.Interval && r.Month == 0 && !r.Paid:
+			case m.Function == priceplan.Maximum && q.Sign() > 0, m.Function == priceplan.Interval && r.Month == 0 && !r.Paid:
 				stale = append(stale, StaleTotal{s, m, month})
 			}
 		}
@@ -298,7 +298,7 @@ func (batch *Batch) uncount(list []bill.Record) error {
 
 // TotalIn returns the key of a series' total for the usage of a month. booked is the later month that bills the usage,
 // or 0 if its own month does.
-func TotalIn(s *bill.Series, m *plan.Metric, month, booked int64) bill.TotalKey {
+func TotalIn(s *bill.Series, m *priceplan.Metric, month, booked int64) bill.TotalKey {
 	if booked == 0 {
 		return bill.TotalKey{Series: s.ID, Month: month, Metric: m.Name, Revision: m.Revision}
 	}
@@ -306,7 +306,7 @@ func TotalIn(s *bill.Series, m *plan.Metric, month, booked int64) bill.TotalKey 
 }
 
 // adjustTotal adds change to a series' monthly total of a sum or maximum metric, and to the matching line of the bill.
-func (batch *Batch) adjustTotal(s *bill.Series, m *plan.Metric, month, booked int64, change *big.Int) {
+func (batch *Batch) adjustTotal(s *bill.Series, m *priceplan.Metric, month, booked int64, change *big.Int) {
 	if change.Sign() == 0 {
 		return
 	}
@@ -316,7 +316,7 @@ func (batch *Batch) adjustTotal(s *bill.Series, m *plan.Metric, month, booked in
 		return
 	}
 	batch.saveClosed(s, key.Month)
-	if m.Function == plan.Maximum && key.Late == 0 && batch.tx.Format >= 4 { // another series may now have the maximum
+	if m.Function == priceplan.Maximum && key.Late == 0 && batch.tx.Format >= 4 { // another series may now have the maximum
 		for _, id := range MergedSeries(batch.tx, s, m, month) {
 			batch.saveClosed(bill.AllSeries.Ref(batch.tx, id), month)
 		}

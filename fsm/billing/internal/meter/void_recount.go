@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/proto/fault"
@@ -17,7 +17,7 @@ import (
 // StaleTotal is a max or an interval that must be computed again from the records of its month.
 type StaleTotal struct {
 	series *bill.Series
-	metric *plan.Metric
+	metric *priceplan.Metric
 	month  int64
 }
 
@@ -55,7 +55,7 @@ func (batch *Batch) Recount(stale []StaleTotal) error {
 				continue
 			}
 			done[key] = true
-			if total.metric.Function == plan.Maximum {
+			if total.metric.Function == priceplan.Maximum {
 				batch.recountRaises(total, survivors)
 				batch.recountMax(total, survivors[total.series.ID])
 			} else {
@@ -68,9 +68,11 @@ func (batch *Batch) Recount(stale []StaleTotal) error {
 }
 
 // findMetric returns a record's plan and the position of the total's metric in it, or -1.
-func (batch *Batch) findMetric(total StaleTotal, r *bill.Record) (*plan.Version, int) {
+func (batch *Batch) findMetric(total StaleTotal, r *bill.Record) (*priceplan.Version, int) {
 	version := &batch.Versions(total.series.Resource, total.series.Plan)[r.Version-1]
-	isTotalsMetric := func(m plan.Metric) bool { return m.Name == total.metric.Name && m.Revision == total.metric.Revision }
+	isTotalsMetric := func(m priceplan.Metric) bool {
+		return m.Name == total.metric.Name && m.Revision == total.metric.Revision
+	}
 	return version, slices.IndexFunc(version.Metrics, isTotalsMetric)
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/command"
@@ -68,7 +68,7 @@ func (row billRow) isBlank() bool {
 
 func billRowIn(r kv.Reader, b *bill.Bill, summary *bill.Summary, names *acl.Names, rowKey bill.RowKey, charges []bill.Charge) billRow {
 	key, asset, uncharged := b.Key, rowKey.Asset, rowKey.Uncharged
-	versions := plan.VersionsOf(r, key.Resource, key.Plan)
+	versions := priceplan.VersionsOf(r, key.Resource, key.Plan)
 	row := billRow{UsageBill: &pb.UsageBill{
 		Project: string(b.ProjectPath), Resource: names.Of(b.ResourcePath), Plan: key.Plan,
 		Month: schema.MonthName(key.Month), Asset: asset, Uncharged: uncharged,

@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/system"
@@ -16,7 +16,7 @@ import (
 // This file shows the bills of a cluster that has not been upgraded to format 4.
 
 func billRowFormat3(v *command.ReadView, b *bill.Bill, told *acl.Names) billRow {
-	versions, format := plan.VersionsOf(v, b.Key.Resource, b.Key.Plan), system.CurrentFormat(v)
+	versions, format := priceplan.VersionsOf(v, b.Key.Resource, b.Key.Plan), system.CurrentFormat(v)
 	shown := &pb.UsageBill{Project: string(b.ProjectPath), Resource: told.Of(b.ResourcePath), Plan: b.Key.Plan, Month: schema.MonthName(b.Key.Month)}
 	active := b.HasPayer()
 	if format >= 3 {
@@ -56,7 +56,7 @@ func billRowFormat3(v *command.ReadView, b *bill.Bill, told *acl.Names) billRow 
 }
 
 // assetFormat3 returns that in which a series is charged in a month, or could be.
-func (b *builder) assetFormat3(s *bill.Series, m *plan.Metric, month int64) string {
+func (b *builder) assetFormat3(s *bill.Series, m *priceplan.Metric, month int64) string {
 	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
 	asset, ok := b.assets[key]
 	if !ok {

@@ -11,7 +11,7 @@ import (
 	"acquired/fsm/billing/internal/daily"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -198,7 +198,7 @@ type builder struct {
 	assets       map[schema.BillKey]string
 	charges      map[schema.BillKey][]bill.Charge
 	timelines    map[schema.ProjectPlanKey]funds.Timeline
-	gaugeWindows map[gaugeMonths][]plan.Window
+	gaugeWindows map[gaugeMonths][]priceplan.Window
 	// day and period are the values of those columns for the usage that is added next.
 	day, period string
 	dayNames    map[int64]string
@@ -220,7 +220,7 @@ func newBuilder(v *command.ReadView, by []string) *builder {
 		timelines:    make(map[schema.ProjectPlanKey]funds.Timeline),
 		dayNames:     make(map[int64]string),
 		tariffCache:  newTariffCache(v),
-		gaugeWindows: make(map[gaugeMonths][]plan.Window),
+		gaugeWindows: make(map[gaugeMonths][]priceplan.Window),
 	}
 	for i, name := range columns {
 		b.by[i] = slices.Contains(by, name)
@@ -236,4 +236,4 @@ func (b *builder) addLine(l *bill.Line) {
 	b.addUnlessSummed(s, b.versions(s), l.Key.Metric, w, quantity, l.Key.Late, paidIf(l.Key.Paid))
 }
 
-func (b *builder) versions(s *bill.Series) plan.Versions { return b.versionsOf(s.PlanKey()) }
+func (b *builder) versions(s *bill.Series) priceplan.Versions { return b.versionsOf(s.PlanKey()) }

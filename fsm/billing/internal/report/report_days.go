@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/proto/fault"
@@ -24,7 +24,7 @@ func (r *monthsReport) addUnsummedDays() error {
 	if r.needsRecords && !schema.IsKept(r.v, r.from, r.v.Time) {
 		return fault.Invalid.New("cannot report %s by day: the records of that month are no longer kept", schema.MonthName(r.from))
 	}
-	seriesByID, err := r.readSeriesAndGauges(r.unsummedSeries, r.history, func(s *bill.Series, _ plan.Versions, name string) {
+	seriesByID, err := r.readSeriesAndGauges(r.unsummedSeries, r.history, func(s *bill.Series, _ priceplan.Versions, name string) {
 		r.addGaugeDays(s, name, r.from, r.until)
 	})
 	if err != nil || !r.needsRecords {
@@ -69,7 +69,7 @@ func (r *monthsReport) unsummedRecords(yield func(bill.Record) bool) {
 
 // readSeriesAndGauges returns the series that the caller may read, and calls add for each of their gauges.
 func (b *builder) readSeriesAndGauges(all iter.Seq[bill.Series], history *acl.History,
-	add func(s *bill.Series, versions plan.Versions, gauge string)) (map[bill.SeriesID]*bill.Series, error) {
+	add func(s *bill.Series, versions priceplan.Versions, gauge string)) (map[bill.SeriesID]*bill.Series, error) {
 	seriesByID := make(map[bill.SeriesID]*bill.Series)
 	for s := range all {
 		if !s.IsReadable(history, s.PlanKey()) {
@@ -81,7 +81,7 @@ func (b *builder) readSeriesAndGauges(all iter.Seq[bill.Series], history *acl.Hi
 		seriesByID[s.ID] = &s
 		versions := b.versions(&s)
 		for _, m := range versions[len(versions)-1].Metrics {
-			if m.Function == plan.Gauge {
+			if m.Function == priceplan.Gauge {
 				add(&s, versions, m.Name)
 			}
 		}
@@ -136,9 +136,9 @@ func (d *dailyBuilder) add(r *bill.Record, s *bill.Series) {
 		m, quantity := &version.Metrics[i], r.Quantities[i]
 		key := bill.TotalKey{Series: s.ID, Month: month, Metric: m.Name, Revision: m.Revision}
 		switch m.Function {
-		case plan.Gauge:
+		case priceplan.Gauge:
 			continue
-		case plan.Interval:
+		case priceplan.Interval:
 			if r.Month == 0 && !r.Paid {
 				interval, ok := d.intervals[key]
 				if !ok {
@@ -151,7 +151,7 @@ func (d *dailyBuilder) add(r *bill.Record, s *bill.Series) {
 				interval.Add(r, quantity, r.Quantities[version.BeforeIndex(i)], month, monthEnd)
 			}
 			continue
-		case plan.Maximum:
+		case priceplan.Maximum:
 			if group := meter.MergedSeries(d.v, s, m, month); len(group) > 1 {
 				key.Series = group[0]
 			}
@@ -167,7 +167,7 @@ func (d *dailyBuilder) add(r *bill.Record, s *bill.Series) {
 		if d.from <= booked && booked < d.until {
 			d.day = schema.DayName(day)
 			late := meter.TotalIn(s, m, month, r.Month).Late
-			d.addUnlessSummed(s, versions, m.Name, plan.Window{Month: booked, Revision: m.Revision}, quantity, late, paidIf(r.Paid))
+			d.addUnlessSummed(s, versions, m.Name, priceplan.Window{Month: booked, Revision: m.Revision}, quantity, late, paidIf(r.Paid))
 		}
 	}
 }
@@ -179,7 +179,7 @@ func (d *dailyBuilder) addIntervalDays(interval *intervalDays, until int64) {
 		soFar := interval.AtMonth(min(interval.next+calendar.Day, d.v.Time))
 		if increase := new(big.Int).Sub(soFar, interval.shown); increase.Sign() != 0 && d.from <= interval.Key.Month && interval.Key.Month < d.until {
 			d.day = schema.DayName(interval.next)
-			w := plan.Window{Month: interval.Key.Month, Revision: interval.Key.Revision}
+			w := priceplan.Window{Month: interval.Key.Month, Revision: interval.Key.Revision}
 			d.addUnlessSummed(interval.series, d.versions(interval.series), interval.Key.Metric, w, increase, 0, billedUsage)
 		}
 		interval.shown = soFar

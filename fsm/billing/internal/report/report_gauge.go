@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/calendar"
 )
 
@@ -22,7 +22,7 @@ type gaugeMonths struct {
 
 // windowsOf returns the windows of a gauge in the months that have begun, newest first like lines and points.
 // All projects share the result.
-func (b *builder) windowsOf(s *bill.Series, name string, from, until int64) []plan.Window {
+func (b *builder) windowsOf(s *bill.Series, name string, from, until int64) []priceplan.Window {
 	key := gaugeMonths{s.Resource, s.Plan, name, from, until}
 	windows, ok := b.gaugeWindows[key]
 	if ok {
@@ -58,12 +58,12 @@ func (b *builder) addGaugeLines(s *bill.Series, name string, from, until int64) 
 	}
 }
 
-func isNewer(line *bill.LineKey, w plan.Window) bool {
+func isNewer(line *bill.LineKey, w priceplan.Window) bool {
 	return line.Month > w.Month || line.Month == w.Month && line.Revision > w.Revision
 }
 
 // addGaugePoints adds the usage of a gauge by one series in the given windows, which must be ordered newest first.
-func (b *builder) addGaugePoints(s *bill.Series, name string, windows []plan.Window) {
+func (b *builder) addGaugePoints(s *bill.Series, name string, windows []priceplan.Window) {
 	if len(windows) == 0 {
 		return
 	}
@@ -86,18 +86,18 @@ func (b *builder) addGaugePoints(s *bill.Series, name string, windows []plan.Win
 }
 
 func (b *builder) addGaugeDays(s *bill.Series, name string, from, until int64) {
-	var days []plan.Window
+	var days []priceplan.Window
 	for _, w := range b.windowsOf(s, name, from, until) {
 		for end := min(w.To, b.v.Time); end > w.From; {
 			start := max(w.From, calendar.NextDay(end-1)-calendar.Day)
-			days = append(days, plan.Window{Month: w.Month, Revision: w.Revision, From: start, To: end})
+			days = append(days, priceplan.Window{Month: w.Month, Revision: w.Revision, From: start, To: end})
 			end = start
 		}
 	}
 	b.addGaugePoints(s, name, days)
 }
 
-func (b *builder) addGaugeQuantity(s *bill.Series, name string, w plan.Window, n *big.Int) {
+func (b *builder) addGaugeQuantity(s *bill.Series, name string, w priceplan.Window, n *big.Int) {
 	if n.Sign() == 0 {
 		return
 	}

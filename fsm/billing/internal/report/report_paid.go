@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 )
 
@@ -61,7 +61,7 @@ func (b *builder) wasCorrected(resource uint64) bool {
 	if isKnown {
 		return found
 	}
-	for first := range plan.CorrectedPrices.From(b.v, plan.PriceKey{Revision: plan.ID{Resource: resource}}) {
+	for first := range priceplan.CorrectedPrices.From(b.v, priceplan.PriceKey{Revision: priceplan.ID{Resource: resource}}) {
 		found = first.Key.Revision.Resource == resource
 		break
 	}
@@ -70,7 +70,7 @@ func (b *builder) wasCorrected(resource uint64) bool {
 }
 
 // averageRate returns the rate at which a paid line adds up to its charges. For mixed usage, it includes the billed line.
-func (b *builder) averageRate(billed *rate, paid *bill.Line, version *plan.Version, tariff plan.Tariff, mode charging) *rate {
+func (b *builder) averageRate(billed *rate, paid *bill.Line, version *priceplan.Version, tariff priceplan.Tariff, mode charging) *rate {
 	cost := paid.PaidCost(version, tariff)
 	quantity := paid.Quantity
 	key := paid.Key

@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/proto/fault"
@@ -94,7 +94,7 @@ func (r *monthsReport) readLines(scan lineScan) {
 		}
 		switch {
 		case !isWanted || r.isSummed(billOfLine(&l.Key), r.metricOf(&l.Key)):
-		case r.metricOf(&l.Key).Function == plan.Gauge:
+		case r.metricOf(&l.Key).Function == priceplan.Gauge:
 			r.readGauge(s, &l)
 		case r.from <= l.Key.Month && l.Key.Month < r.until:
 			p := r.partFor(s, l.Key.Month, l.Key.Late != 0)
@@ -227,7 +227,7 @@ func (r *monthsReport) addSeries(s *bill.Series, isOnly bool) {
 			break
 		}
 		_, m := versions.Revision(t.Key.Metric, t.Key.Revision)
-		r.addUnlessSummed(s, versions, t.Key.Metric, plan.Window{Month: t.Key.Month, Revision: t.Key.Revision},
+		r.addUnlessSummed(s, versions, t.Key.Metric, priceplan.Window{Month: t.Key.Month, Revision: t.Key.Revision},
 			meter.CountedQuantity(r.v, s, &t, m, r.v.Time), t.Key.Late, chargingOf(s))
 	}
 	thisMonth, _ := calendar.Month(r.v.Time)

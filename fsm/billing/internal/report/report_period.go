@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	pb "acquired/proto/acquired/v1"
@@ -69,7 +69,7 @@ func periodsOf(at, slack int64) (all []period) {
 type periodTotal struct {
 	meter.IntervalTotal
 	series *bill.Series
-	metric *plan.Metric
+	metric *priceplan.Metric
 	period period
 }
 
@@ -93,7 +93,7 @@ func (b *builder) addPeriods(scope meter.Scope, history *acl.History, at int64) 
 	periods := periodsOf(at, schema.ClosingPolicyOf(b.v, month).Slack)
 	from := periods[len(periods)-1].from
 	gauges := newPastGauges(b, at)
-	seriesByID, err := b.readSeriesAndGauges(scope.Series(b.v), history, func(s *bill.Series, versions plan.Versions, name string) {
+	seriesByID, err := b.readSeriesAndGauges(scope.Series(b.v), history, func(s *bill.Series, versions priceplan.Versions, name string) {
 		points := gauges.pointsSince(s, name, from)
 		for _, p := range periods {
 			for _, w := range versions.Windows(name, b.setPeriod(p)) {
@@ -117,7 +117,7 @@ func (b *builder) addPeriods(scope meter.Scope, history *acl.History, at int64) 
 		for i := range version.Metrics {
 			m := &version.Metrics[i]
 			for _, p := range periods {
-				if m.Function == plan.Gauge || r.Key.End < p.from || r.Key.End >= p.to {
+				if m.Function == priceplan.Gauge || r.Key.End < p.from || r.Key.End >= p.to {
 					continue
 				}
 				key := periodTotalKey{bill.TotalKey{Series: s.ID, Metric: m.Name, Revision: m.Revision}, p.name}
@@ -132,17 +132,17 @@ func (b *builder) addPeriods(scope meter.Scope, history *acl.History, at int64) 
 		}
 	})
 	for _, total := range order {
-		b.addUnlessSummed(total.series, b.versions(total.series), total.metric.Name, plan.Window{Month: b.setPeriod(total.period), Revision: total.metric.Revision},
+		b.addUnlessSummed(total.series, b.versions(total.series), total.metric.Name, priceplan.Window{Month: b.setPeriod(total.period), Revision: total.metric.Revision},
 			total.At(at, total.period.from, total.period.to), 0, chargingOf(total.series))
 	}
 	return err
 }
 
-func (t *periodTotal) add(r *bill.Record, version *plan.Version, i int) {
+func (t *periodTotal) add(r *bill.Record, version *priceplan.Version, i int) {
 	switch quantity := r.Quantities[i]; t.metric.Function {
-	case plan.Interval:
+	case priceplan.Interval:
 		t.IntervalTotal.Add(r, quantity, r.Quantities[version.BeforeIndex(i)], t.period.from, t.period.to)
-	case plan.Maximum:
+	case priceplan.Maximum:
 		if quantity.Cmp(t.Quantity) > 0 {
 			t.Quantity = quantity
 		}

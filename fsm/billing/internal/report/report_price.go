@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/acl/past"
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/calendar"
@@ -18,16 +18,16 @@ import (
 
 // pricedShare is the fraction of a quantity that has one tariff.
 type pricedShare struct {
-	plan.Tariff
+	priceplan.Tariff
 	fraction *big.Rat
 }
 
 // addUnlessSummed adds the quantity n, unless the report already has it from the precomputed daily sums. late is the
 // closed month that the quantity corrects, or 0.
-func (b *builder) addUnlessSummed(s *bill.Series, versions plan.Versions, name string, w plan.Window, n *big.Int, late int64, mode charging) {
+func (b *builder) addUnlessSummed(s *bill.Series, versions priceplan.Versions, name string, w priceplan.Window, n *big.Int, late int64, mode charging) {
 	_, m := versions.Revision(name, w.Revision)
 	if !b.isSummed(schema.BillKey{Month: w.Month, ProjectPlanKey: s.PlanKey()}, m) {
-		b.addQuantity(s, w.Month, bill.LineID{Metric: name, Revision: w.Revision, Late: late}, n, m.Function == plan.Sum, mode)
+		b.addQuantity(s, w.Month, bill.LineID{Metric: name, Revision: w.Revision, Late: late}, n, m.Function == priceplan.Sum, mode)
 	}
 }
 
@@ -85,7 +85,7 @@ func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID, mode ch
 	shares := b.tariffShares(s, m, month, line)
 	for _, share := range shares {
 		rate := b.rateOf(version, m, share.Tariff)
-		if paid != nil && m.Function == plan.Sum {
+		if paid != nil && m.Function == priceplan.Sum {
 			rate = b.averageRate(rate, paid, version, share.Tariff, mode)
 		}
 		if len(shares) > 1 {
@@ -99,11 +99,11 @@ func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID, mode ch
 
 // tariffShares returns the tariffs in which a line is charged in a month, or would be if it is on no bill. If the bill
 // charges 30 % of the line in one tariff and 70 % in another, each series and day of the line is split 30:70 too.
-func (b *builder) tariffShares(s *bill.Series, m *plan.Metric, month int64, line bill.LineID) []pricedShare {
+func (b *builder) tariffShares(s *bill.Series, m *priceplan.Metric, month int64, line bill.LineID) []pricedShare {
 	whole := big.NewRat(1, 1)
 	// Before format 4, a line is charged in a single asset, without a class.
 	if b.format < 4 {
-		return []pricedShare{{plan.Tariff{Asset: b.assetFormat3(s, m, month)}, whole}}
+		return []pricedShare{{priceplan.Tariff{Asset: b.assetFormat3(s, m, month)}, whole}}
 	}
 	var shares []pricedShare
 	total := new(big.Rat)
@@ -126,7 +126,7 @@ func (b *builder) tariffShares(s *bill.Series, m *plan.Metric, month int64, line
 func (b *builder) chargesOf(s *bill.Series, month int64) []bill.Charge {
 	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
 	charges, ok := b.charges[key]
-	if ok || plan.IsUncharged(s.Plan) {
+	if ok || priceplan.IsUncharged(s.Plan) {
 		return charges
 	}
 	if stored, ok := bill.Table.Get(b.v, key); ok {
@@ -139,11 +139,11 @@ func (b *builder) chargesOf(s *bill.Series, month int64) []bill.Charge {
 // usualTariff returns the tariff of usage that is not on a bill, such as jobs or a quantity of 0. That is the tariff of
 // the project's funds at the end of the month, or at present if the month is not over. Without funds, it is the asset
 // of the metric's first price.
-func (b *builder) usualTariff(s *bill.Series, m *plan.Metric, month int64) (usual plan.Tariff) {
+func (b *builder) usualTariff(s *bill.Series, m *priceplan.Metric, month int64) (usual priceplan.Tariff) {
 	if schema.IsSameNode(b.v, s.ProjectPath, s.Project) {
 		_, end := calendar.Month(month)
 		validFunds := b.timelineOf(s).At(min(b.v.Time, end-1))
-		usual = plan.Tariff{Asset: validFunds.Asset, Class: validFunds.Class}
+		usual = priceplan.Tariff{Asset: validFunds.Asset, Class: validFunds.Class}
 	}
 	if usual.Asset == "" && len(m.Prices) > 0 {
 		usual.Asset = m.Prices[0].Asset

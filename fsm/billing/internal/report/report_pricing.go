@@ -5,7 +5,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 )
 
 // This file finds the rates (conversions from quantity to cost) for a group of stored daily sums. The rows of a group
@@ -48,7 +48,7 @@ type pricings struct {
 type groupInTariff struct {
 	// group has no project.
 	group  daily.Group
-	tariff plan.Tariff
+	tariff priceplan.Tariff
 }
 
 func newPricings() pricings {

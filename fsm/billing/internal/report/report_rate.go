@@ -3,7 +3,7 @@ package report
 import (
 	"math/big"
 
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/money"
 )
 
@@ -18,13 +18,13 @@ type rate struct {
 }
 
 type rateKey struct {
-	version       *plan.Version
+	version       *priceplan.Version
 	metric, asset string
 	price         money.Amount
 }
 
 // rateOf returns the same pointer for the same metric and price.
-func (b *builder) rateOf(version *plan.Version, m *plan.Metric, tariff plan.Tariff) *rate {
+func (b *builder) rateOf(version *priceplan.Version, m *priceplan.Metric, tariff priceplan.Tariff) *rate {
 	m = m.ForClass(tariff.Class)
 	key := rateKey{version, m.Name, tariff.Asset, m.UnitPrice(tariff.Asset)}
 	found := b.rates[key]

@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
@@ -89,7 +89,7 @@ func (r *monthsReport) unsummedLines() []lineScan {
 		return scansOf(r.v, r.scope)
 	}
 	unsummed := make(map[uint64]bool)
-	for version := range plan.Table.All(r.v) {
+	for version := range priceplan.Table.All(r.v) {
 		resource := version.ID.Resource
 		isSummed := len(daily.Metrics(&version)) == len(version.Metrics) && r.hasPlacesOf(resource)
 		if isSummed || unsummed[resource] || !r.mayHaveResource(resource) {

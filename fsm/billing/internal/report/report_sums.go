@@ -5,7 +5,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 )
@@ -75,8 +75,8 @@ func (b *builder) hasPlacesOf(resource uint64) bool {
 }
 
 // isSummed reports whether a metric of a bill comes from the daily sums.
-func (b *builder) isSummed(key schema.BillKey, m *plan.Metric) bool {
-	return m.Function == plan.Sum && b.usesSumsOf(key)
+func (b *builder) isSummed(key schema.BillKey, m *priceplan.Metric) bool {
+	return m.Function == priceplan.Sum && b.usesSumsOf(key)
 }
 
 func (b *builder) usesSumsOf(key schema.BillKey) bool {
@@ -119,7 +119,7 @@ func (r *monthsReport) addVoidedSeries(e daily.Exception) {
 func (r *monthsReport) addVoidedLines(key schema.BillKey) {
 	_, end := calendar.Month(key.Month)
 	for l := range linesOfProject(r.v, key.Project).nearMonths(key.Month, end) {
-		if billOfLine(&l.Key) == key && l.Quantity.Sign() == 0 && r.metricOf(&l.Key).Function == plan.Sum {
+		if billOfLine(&l.Key) == key && l.Quantity.Sign() == 0 && r.metricOf(&l.Key).Function == priceplan.Sum {
 			line := bill.LineID{Metric: l.Key.Metric, Revision: l.Key.Revision, Late: l.Key.Late}
 			r.addQuantity(seriesOfLine(&l), key.Month, line, l.Quantity, false, billedUsage)
 		}

@@ -5,7 +5,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/kv"
@@ -21,7 +21,7 @@ type tariffCache struct {
 	// spans are the ranges of project ids that cover the report. Their month is not set.
 	spans       []schema.Span
 	readSpans   map[schema.Span]bool
-	billTariffs map[schema.BillKey]plan.Tariff
+	billTariffs map[schema.BillKey]priceplan.Tariff
 	// prices is shared by all projects, so its keys have no project. The exception is while isRepricing is set, when a
 	// price correction has reached only some projects.
 	prices      map[lineOfBill]*linePrices
@@ -32,7 +32,7 @@ type tariffCache struct {
 
 func newTariffCache(r kv.Reader) tariffCache {
 	c := tariffCache{
-		readSpans: make(map[schema.Span]bool), billTariffs: make(map[schema.BillKey]plan.Tariff),
+		readSpans: make(map[schema.Span]bool), billTariffs: make(map[schema.BillKey]priceplan.Tariff),
 		prices: make(map[lineOfBill]*linePrices), corrected: make(map[uint64]bool),
 	}
 	for range bill.Repricings.All(r) {
@@ -43,8 +43,8 @@ func newTariffCache(r kv.Reader) tariffCache {
 
 // linePrices holds the prices of a metric in one month.
 type linePrices struct {
-	version *plan.Version
-	metric  *plan.Metric
+	version *priceplan.Version
+	metric  *priceplan.Metric
 	// only holds the single rate that the plan allows, or is nil if several are possible.
 	only []*rate
 	// onlyAsset is the plan's asset if it has never had another, and otherwise "".
@@ -102,14 +102,14 @@ func (b *builder) onlyRate(s *bill.Series, key lineOfBill) []*rate {
 // assetOfFreeLine returns the asset in which to show a line of a bill whose usage is all free. Evaluating the bill
 // would choose the asset of its first line with a price. The result is false if that cannot be predicted.
 func (b *builder) assetOfFreeLine(s *bill.Series, key lineOfBill, p *linePrices) (string, bool) {
-	isPricedSum := func(m plan.Metric) bool { return m.Function == plan.Sum && len(m.Prices) > 0 }
+	isPricedSum := func(m priceplan.Metric) bool { return m.Function == priceplan.Sum && len(m.Prices) > 0 }
 	switch {
 	case p.onlyAsset == "":
 		// The plan has had several assets, so the first priced line could be in any of them.
 		return "", false
 	case len(p.metric.Prices) > 0:
 		return p.onlyAsset, true
-	case p.metric.Function != plan.Sum || !slices.ContainsFunc(p.version.Metrics, isPricedSum):
+	case p.metric.Function != priceplan.Sum || !slices.ContainsFunc(p.version.Metrics, isPricedSum):
 		return "", false
 	}
 	// The metric has no price, but another metric of the plan has one. An empty line is shown in the project's default
@@ -123,7 +123,7 @@ func (b *builder) assetOfFreeLine(s *bill.Series, key lineOfBill, p *linePrices)
 }
 
 // tariffOfBill returns the tariff of a bill, and false unless the bill is known to have only one.
-func (b *builder) tariffOfBill(key schema.BillKey) (plan.Tariff, bool) {
+func (b *builder) tariffOfBill(key schema.BillKey) (priceplan.Tariff, bool) {
 	span := schema.Span{Month: key.Month, First: key.Project, Last: key.Project}
 	// Read the tariffs of all the report's projects in one scan. Formats before item.Format only allow one project.
 	if len(b.spans) == 1 && b.format >= item.Format {
@@ -144,12 +144,14 @@ func (b *builder) readTariffs(span schema.Span) {
 }
 
 // onlyAssetOf returns the asset of a plan that has never had another, or else "".
-func onlyAssetOf(versions plan.Versions) string {
+func onlyAssetOf(versions priceplan.Versions) string {
 	if len(versions[0].Revenue) == 0 {
 		return ""
 	}
 	asset := versions[0].Revenue[0].Asset
-	hasOther := func(version plan.Version) bool { return len(version.Revenue) != 1 || version.Revenue[0].Asset != asset }
+	hasOther := func(version priceplan.Version) bool {
+		return len(version.Revenue) != 1 || version.Revenue[0].Asset != asset
+	}
 	if slices.ContainsFunc(versions, hasOther) {
 		return ""
 	}

@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -43,7 +43,7 @@ func listRunning(v *command.ReadView, req *pb.RunningUsageRequest) (*pb.RunningU
 	after, _ := parseRowCursor(req.Cursor)
 	b := newBuilder(v, nil)
 	names := acl.NamesFor(v, &v.Caller, v.Time)
-	_, err := b.readSeriesAndGauges(scope.Series(v), acl.HistoryFor(v), func(s *bill.Series, versions plan.Versions, name string) {
+	_, err := b.readSeriesAndGauges(scope.Series(v), acl.HistoryFor(v), func(s *bill.Series, versions priceplan.Versions, name string) {
 		id := base64.RawURLEncoding.EncodeToString(s.ID[:])
 		// A report row is reused here only as a sort key and cursor, so its values do not match the report's columns.
 		at := row{

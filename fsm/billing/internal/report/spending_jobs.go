@@ -9,7 +9,7 @@ import (
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/item"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 )
@@ -99,7 +99,7 @@ func (page *spendingPage) addBilledJob(all *portions, s *bill.Series, r *bill.Re
 	weight := new(big.Int)
 	metrics := b.Versions[r.Version-1].Metrics
 	for i := range metrics {
-		if metrics[i].Function == plan.Sum {
+		if metrics[i].Function == priceplan.Sum {
 			unit := schema.ValueOrZero(p.unitWeights, r.LineOf(&metrics[i]))
 			weight.Add(weight, new(big.Int).Mul(unit, r.Quantities[i]))
 		}

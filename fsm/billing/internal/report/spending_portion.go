@@ -9,7 +9,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/calendar"
@@ -171,7 +171,7 @@ func (page *spendingPage) addBill(all *portions, row *bill.Bill) {
 		return
 	}
 	if b.HasOnlyTotals {
-		b = item.Load(page.v, row, plan.VersionsOf(page.v, row.Key.Resource, row.Key.Plan), page.v.Time)
+		b = item.Load(page.v, row, priceplan.VersionsOf(page.v, row.Key.Resource, row.Key.Plan), page.v.Time)
 	}
 	rest.whyNoJob = whyRefundOwed
 	all.bills[row.Key.ProjectPlanKey] = b

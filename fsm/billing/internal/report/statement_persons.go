@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 )
@@ -102,7 +102,7 @@ func (s *statement) summedBills(nodeID uint64, charged *chargedBills) map[schema
 	unusable := make(map[schema.BillKey]bool)
 	for _, l := range lines {
 		hasGauges := len(s.sums.versionsOf(l.Key.ProjectPlanKey).Gauges()) > 0
-		if hasGauges || l.Key.Paid || s.sums.metricOf(&l.Key).Function != plan.Sum {
+		if hasGauges || l.Key.Paid || s.sums.metricOf(&l.Key).Function != priceplan.Sum {
 			unusable[billOfLine(&l.Key)] = true
 		}
 	}

@@ -5,7 +5,7 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/daily"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/system"
@@ -17,7 +17,7 @@ type sumReader struct {
 	format uint32
 	// hasSums is false until the upgrade has added all records to the sums.
 	hasSums bool
-	plans   map[schema.ProjectPlanKey]plan.Versions
+	plans   map[schema.ProjectPlanKey]priceplan.Versions
 	names   *daily.Names
 }
 
@@ -25,22 +25,22 @@ func newSumReader(v *command.ReadView) *sumReader {
 	format := system.CurrentFormat(v)
 	return &sumReader{
 		v: v, format: format, hasSums: format >= daily.Format && !daily.IsBackfilling(v),
-		plans: make(map[schema.ProjectPlanKey]plan.Versions), names: daily.NewNames(v),
+		plans: make(map[schema.ProjectPlanKey]priceplan.Versions), names: daily.NewNames(v),
 	}
 }
 
-func (r *sumReader) versionsOf(key schema.ProjectPlanKey) plan.Versions {
+func (r *sumReader) versionsOf(key schema.ProjectPlanKey) priceplan.Versions {
 	// All projects share the versions of a plan.
 	key.Project = 0
 	versions, ok := r.plans[key]
 	if !ok {
-		versions = plan.VersionsOf(r.v, key.Resource, key.Plan)
+		versions = priceplan.VersionsOf(r.v, key.Resource, key.Plan)
 		r.plans[key] = versions
 	}
 	return versions
 }
 
-func (r *sumReader) metricOf(key *bill.LineKey) *plan.Metric {
+func (r *sumReader) metricOf(key *bill.LineKey) *priceplan.Metric {
 	_, m := r.versionsOf(key.ProjectPlanKey).Revision(key.Metric, key.Revision)
 	return m
 }

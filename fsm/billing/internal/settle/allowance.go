@@ -3,7 +3,7 @@ package settle
 import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/kv"
@@ -29,7 +29,7 @@ func LoadAllowance(r kv.Reader, projectNode, resource *tree.Node, planName, meas
 			state.Asset, state.Scale = validFunds.Asset, validFunds.Scale
 		}
 	}
-	versions := plan.VersionsOf(r, resource.NodeID, planName)
+	versions := priceplan.VersionsOf(r, resource.NodeID, planName)
 	state.Price = funds.HighestPrice(r, versions, measure, state.Asset, now, funds.ClassesBelow(r, projectNode.Path, now))
 	addUpBills(r, state, scheduled)
 	return state
@@ -53,7 +53,7 @@ func addUpBills(r kv.Reader, state *funds.AllowanceState, scheduled bill.OldestS
 				continue
 			}
 			row := b // only the bills that are read move to the heap
-			due, paid := readBill(r, format, &row, plan.VersionsOf(r, b.Key.Resource, b.Key.Plan), state.Now).AllowanceShare(state)
+			due, paid := readBill(r, format, &row, priceplan.VersionsOf(r, b.Key.Resource, b.Key.Plan), state.Now).AllowanceShare(state)
 			state.Due = schema.ClampToAmount(schema.Add(state.Due.Big(), due))
 			if ofResource && due.Sign() > 0 {
 				state.Unpaid = append(state.Unpaid, b.Key)

@@ -3,8 +3,8 @@ package settle
 import (
 	"acquired/fsm/acl"
 	"acquired/fsm/billing/internal/bill"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -85,7 +85,7 @@ func (c *comparison) summarize(r kv.Reader, key schema.BillKey) *bill.Summary {
 	if !exists {
 		return &bill.Summary{}
 	}
-	return readBill(r, c.tx.Format, &row, plan.VersionsOf(r, key.Resource, key.Plan), c.tx.Time).Summary()
+	return readBill(r, c.tx.Format, &row, priceplan.VersionsOf(r, key.Resource, key.Plan), c.tx.Time).Summary()
 }
 
 func (c *comparison) compareBill(key schema.BillKey) (changes []*pb.DueChange) {

@@ -4,7 +4,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/format4"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -51,7 +51,7 @@ func settleOneFormat4(tx *command.Tx, b *bill.Bill) (unpaid bool) {
 }
 
 func hasMoneyToMoveFormat4(tx *command.Tx, b *bill.Bill) bool {
-	versions := plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan)
+	versions := priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan)
 	if tx.Format < 4 {
 		b.AssignPayer(tx, versions, tx.Time)
 		return b.HasPayer() && b.Outstanding(schema.ClampToAmount(b.Payable(tx, versions, tx.Time)).Big()).Sign() != 0

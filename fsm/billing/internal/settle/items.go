@@ -7,8 +7,8 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/convert"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/command"
 )
 
@@ -16,7 +16,7 @@ import (
 
 // Open returns a bill with its items, for a command that changes it.
 func Open(tx *command.Tx, row *bill.Bill) *item.Bill {
-	versions := plan.VersionsOf(tx, row.Key.Resource, row.Key.Plan)
+	versions := priceplan.VersionsOf(tx, row.Key.Resource, row.Key.Plan)
 	convert.Ensure(tx, row.Key, row.Paths, versions)
 	return item.Load(tx, row, versions, tx.Time)
 }

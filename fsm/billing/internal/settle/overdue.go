@@ -5,7 +5,7 @@ import (
 	"acquired/fsm/billing/internal/format4"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -28,7 +28,7 @@ func Overdue(r kv.Reader, projectPath, resource path.Path, endedBefore, now int6
 		if b.Key.Resource != resourceRef.NodeID {
 			continue
 		}
-		versions := plan.VersionsOf(r, resourceRef.NodeID, b.Key.Plan)
+		versions := priceplan.VersionsOf(r, resourceRef.NodeID, b.Key.Plan)
 		// A bill with a debt always has its next settlement scheduled, so the others need not be read.
 		if b.Next != 0 && len(readBill(r, format, &b, versions, now).Debts()) > 0 {
 			return b.Key.Month, true

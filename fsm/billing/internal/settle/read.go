@@ -10,7 +10,7 @@ import (
 	"acquired/fsm/billing/internal/format4"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -28,7 +28,7 @@ type Reading interface {
 	FundsOfRecord(*bill.Record) *funds.Snapshot
 }
 
-func readBill(r kv.Reader, format uint32, row *bill.Bill, versions plan.Versions, now int64) Reading {
+func readBill(r kv.Reader, format uint32, row *bill.Bill, versions priceplan.Versions, now int64) Reading {
 	if format < item.Format || convert.IsPending(r, row, versions, now) {
 		return format4.Evaluate(r, row, versions, now)
 	}
@@ -42,12 +42,12 @@ func readBill(r kv.Reader, format uint32, row *bill.Bill, versions plan.Versions
 
 // Read returns a bill for a query.
 func Read(v *command.ReadView, row *bill.Bill) Reading {
-	return readBill(v, system.CurrentFormat(v), row, plan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time)
+	return readBill(v, system.CurrentFormat(v), row, priceplan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time)
 }
 
 // Debts returns what a bill has due, for a command.
 func Debts(tx *command.Tx, row *bill.Bill) []bill.Debt {
-	return readBill(tx, tx.Format, row, plan.VersionsOf(tx, row.Key.Resource, row.Key.Plan), tx.Time).Debts()
+	return readBill(tx, tx.Format, row, priceplan.VersionsOf(tx, row.Key.Resource, row.Key.Plan), tx.Time).Debts()
 }
 
 // Summarize returns the sums of a bill.
@@ -63,7 +63,7 @@ func AllPayments(v *command.ReadView) iter.Seq[bill.Payment] {
 			old, _ := format4.Breakdowns.Get(v, row.Key)
 			payments := old.Payments()
 			if item.HasHeader(v, row.Key) {
-				payments = item.Load(v, &row, plan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time).Payments()
+				payments = item.Load(v, &row, priceplan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time).Payments()
 			}
 			for _, refund := range item.HeaderOf(v, row.Key).BudgetedRefunds { // the payments above count it for its account
 				payment := bill.Payment{Bill: row.Key, PaidBy: bill.PaidBy{Of: refund.Of}, Asset: refund.Asset, Amount: refund.Amount}

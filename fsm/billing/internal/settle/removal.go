@@ -3,7 +3,7 @@ package settle
 import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
@@ -25,6 +25,6 @@ func HasMoneyToMove(tx *command.Tx, b *bill.Bill) bool {
 	if tx.Format < item.Format {
 		return hasMoneyToMoveFormat4(tx, b)
 	}
-	reading := readBill(tx, tx.Format, b, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
+	reading := readBill(tx, tx.Format, b, priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
 	return len(reading.Debts()) > 0 || reading.OwesRefund()
 }

@@ -5,8 +5,8 @@ import (
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -91,7 +91,7 @@ func findUnsettled(tx *command.Tx, projectRef tree.Ref, wasOverlooked func(*comm
 		if !schema.IsSameNode(tx, b.ResourcePath, b.Key.Resource) {
 			continue
 		}
-		if next, opened := b.OpenNext(tx, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan)); opened {
+		if next, opened := b.OpenNext(tx, priceplan.VersionsOf(tx, b.Key.Resource, b.Key.Plan)); opened {
 			keys = append(keys, next)
 		}
 	}

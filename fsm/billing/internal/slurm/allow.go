@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/calendar"
@@ -114,7 +114,7 @@ func findConnected(r kv.Reader, resource, planName string) (*tree.Node, error) {
 	if n == nil {
 		return nil, command.NotFound(p)
 	}
-	if len(plan.VersionsOf(r, n.NodeID, planName)) == 0 {
+	if len(priceplan.VersionsOf(r, n.NodeID, planName)) == 0 {
 		return nil, fault.NotFound.New("%s has no plan %s", p, fault.Quote(planName)).With("plan", planName)
 	}
 	return n, nil

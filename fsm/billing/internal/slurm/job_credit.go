@@ -6,8 +6,8 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/item"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
 	"acquired/fsm/billing/internal/posting"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/command"
@@ -114,7 +114,7 @@ func billKeyOf(r kv.Reader, record *bill.Record) schema.BillKey {
 func openRunCredit(tx *command.Tx, r *bill.Record, reason string, cause *posting.Cause) (credit *settle.Credit, left bill.Debt, err error) {
 	errFree := fault.Conflict.New("job %s was not charged, so no part of it can be refunded", shownID(r))
 	row, exists := bill.Table.Get(tx, billKeyOf(tx, r))
-	if !exists || plan.IsUncharged(row.Key.Plan) {
+	if !exists || priceplan.IsUncharged(row.Key.Plan) {
 		return nil, left, errFree
 	}
 	b := settle.OpenToCredit(tx, &row)
@@ -148,7 +148,7 @@ func findPartialRefunds(tx *command.Tx, runs []bill.Record) (found []partialRefu
 	for _, r := range runs {
 		if refund := partialRefundOf(tx, &r); refund.Amount.Sign() > 0 {
 			key := billKeyOf(tx, &r)
-			cost := costOf(tx, &r, plan.VersionsOf(tx, key.Resource, key.Plan), refund.Tariff)
+			cost := costOf(tx, &r, priceplan.VersionsOf(tx, key.Resource, key.Plan), refund.Tariff)
 			found = append(found, partialRefund{refund, r.Seen, cost})
 		}
 	}

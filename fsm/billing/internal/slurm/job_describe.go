@@ -10,7 +10,7 @@ import (
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/item"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/calendar"
@@ -45,7 +45,7 @@ func (l *jobListing) describeEnded(r *bill.Record, s *bill.Series) *pb.SlurmJob 
 	switch {
 	case r.Void.When != 0:
 		shown.State, shown.Note = jobRefunded, "refunded: "+r.Void.Reason
-	case plan.IsUncharged(s.Plan):
+	case priceplan.IsUncharged(s.Plan):
 		shown.Note = "not charged: imported as history"
 	case shown.Asset == "":
 		shown.Note = "not charged: the project had no funds for this resource"
@@ -65,17 +65,17 @@ func (l *jobListing) describeEnded(r *bill.Record, s *bill.Series) *pb.SlurmJob 
 	return shown
 }
 
-func (l *jobListing) versionsOf(s *bill.Series) plan.Versions {
+func (l *jobListing) versionsOf(s *bill.Series) priceplan.Versions {
 	key := schema.ProjectPlanKey{Resource: s.Resource, Plan: s.Plan}
 	if l.plans[key] == nil {
-		l.plans[key] = plan.VersionsOf(l.v, s.Resource, strings.TrimSuffix(s.Plan, plan.UnchargedSuffix))
+		l.plans[key] = priceplan.VersionsOf(l.v, s.Resource, strings.TrimSuffix(s.Plan, priceplan.UnchargedSuffix))
 	}
 	return l.plans[key]
 }
 
 // fundsOf returns the funds that a record is charged to.
 func (l *jobListing) fundsOf(r *bill.Record, s *bill.Series) *funds.Snapshot {
-	if plan.IsUncharged(s.Plan) {
+	if priceplan.IsUncharged(s.Plan) {
 		return &funds.Snapshot{}
 	}
 	key := schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}
@@ -88,11 +88,11 @@ func (l *jobListing) fundsOf(r *bill.Record, s *bill.Series) *funds.Snapshot {
 
 // costOf returns the cost of a record's sum metrics in minor units, such as cents. The costs of a bill's records may
 // not add up to its amount exactly, because the bill rounds only once.
-func costOf(state kv.Reader, r *bill.Record, versions plan.Versions, tariff plan.Tariff) *big.Int {
+func costOf(state kv.Reader, r *bill.Record, versions priceplan.Versions, tariff priceplan.Tariff) *big.Int {
 	month, _ := calendar.Month(r.Key.End)
 	cost := new(big.Int)
 	for i, m := range versions[r.Version-1].Metrics {
-		if m.Function == plan.Sum {
+		if m.Function == priceplan.Sum {
 			version, priced := bill.PricedMetric(state, versions, r.Project, m.Name, m.Revision, month)
 			cost.Add(cost, (&bill.LineUsage{Plan: version, Metric: priced}).CostOf(r.Quantities[i], tariff))
 		}
@@ -113,10 +113,10 @@ func submitTime(r *bill.Record) int64 {
 
 // measureOf recovers a reported measure from a record, as quantity divided by divisor. That requires a metric that is
 // just the measure times a factor. Without such a metric, it returns nil.
-func measureOf(r *bill.Record, version *plan.Version, measure string) (quantity, divisor *big.Int) {
+func measureOf(r *bill.Record, version *priceplan.Version, measure string) (quantity, divisor *big.Int) {
 	for i := range version.Metrics {
 		m := &version.Metrics[i]
-		isSingleSum := m.Function == plan.Sum && len(m.Terms) == 1
+		isSingleSum := m.Function == priceplan.Sum && len(m.Terms) == 1
 		if isSingleSum && m.Terms[0].Factor > 0 && len(m.Terms[0].Measures) == 1 && m.Terms[0].Measures[0] == measure {
 			return r.Quantities[i], new(big.Int).Mul(big.NewInt(m.Terms[0].Factor), schema.Pow10(int(version.Digits)))
 		}
@@ -125,19 +125,19 @@ func measureOf(r *bill.Record, version *plan.Version, measure string) (quantity,
 }
 
 // hasZeroMeasure reports whether a measure of the record is known to be 0.
-func hasZeroMeasure(r *bill.Record, version *plan.Version, measure string) bool {
+func hasZeroMeasure(r *bill.Record, version *priceplan.Version, measure string) bool {
 	quantity, _ := measureOf(r, version, measure)
 	return quantity != nil && quantity.Sign() == 0
 }
 
 // averagePerSecond divides a measure by the duration of a run, such as core-seconds to get cores. It rounds up, and
 // returns 0 if the measure is unknown.
-func averagePerSecond(r *bill.Record, version *plan.Version, measure string) uint64 {
+func averagePerSecond(r *bill.Record, version *priceplan.Version, measure string) uint64 {
 	quantity, divisor := measureOf(r, version, measure)
 	seconds := (r.Key.End - r.Start) / calendar.Second
 	if quantity == nil || quantity.Sign() < 0 || seconds == 0 {
 		return 0
 	}
-	average := plan.Round(new(big.Rat).SetFrac(quantity, divisor.Mul(divisor, big.NewInt(seconds))), plan.Up)
+	average := priceplan.Round(new(big.Rat).SetFrac(quantity, divisor.Mul(divisor, big.NewInt(seconds))), priceplan.Up)
 	return schema.Min(average, big.NewInt(funds.MaxAllowed)).Uint64()
 }

@@ -9,7 +9,7 @@ import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/command"
@@ -93,7 +93,7 @@ type jobListing struct {
 	usersNow map[past.Reported]string
 	readable map[tree.Ref]bool
 	prices   map[funds.AllowanceKey]queuePrice
-	plans    map[schema.ProjectPlanKey]plan.Versions
+	plans    map[schema.ProjectPlanKey]priceplan.Versions
 	bills    map[schema.BillKey]settle.Reading
 }
 
@@ -103,7 +103,7 @@ func newJobListing(v *command.ReadView, req *pb.SlurmJobsRequest) (l *jobListing
 		names: acl.NamesFor(v, &v.Caller, v.Time), history: acl.HistoryFor(v),
 		usersNow: make(map[past.Reported]string), readable: make(map[tree.Ref]bool),
 		prices: make(map[funds.AllowanceKey]queuePrice),
-		plans:  make(map[schema.ProjectPlanKey]plan.Versions), bills: make(map[schema.BillKey]settle.Reading),
+		plans:  make(map[schema.ProjectPlanKey]priceplan.Versions), bills: make(map[schema.BillKey]settle.Reading),
 	}
 	l.limit, _ = command.Lines(req.Limit)
 	var jobs []string

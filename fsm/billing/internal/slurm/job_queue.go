@@ -8,7 +8,7 @@ import (
 
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/meter"
-	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -195,7 +195,7 @@ func (l *jobListing) describeQueued(j queuedJob) *pb.SlurmJob {
 		return shown
 	}
 	if price := l.priceNow(j.project, j.resource); price.perUnit != nil {
-		cost := plan.Round(new(big.Rat).Mul(price.perUnit, new(big.Rat).SetUint64(j.Quantity)), plan.Up)
+		cost := priceplan.Round(new(big.Rat).Mul(price.perUnit, new(big.Rat).SetUint64(j.Quantity)), priceplan.Up)
 		shown.Cost = schema.FormatSigned(cost, price.scale)
 		shown.Asset = price.asset
 	}
@@ -225,6 +225,6 @@ func currentQueuePrice(v *command.ReadView, project path.Path, resource *tree.No
 	if !ok {
 		return queuePrice{}
 	}
-	perUnit := funds.HighestPrice(v, plan.VersionsOf(v, resource.NodeID, c.Plan), c.Measure, validFunds.Asset, v.Time, []string{validFunds.Class})
+	perUnit := funds.HighestPrice(v, priceplan.VersionsOf(v, resource.NodeID, c.Plan), c.Measure, validFunds.Asset, v.Time, []string{validFunds.Class})
 	return queuePrice{perUnit, validFunds.Asset, validFunds.Scale}
 }

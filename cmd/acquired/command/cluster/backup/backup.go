@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/store/archive"
+	"acquired/server/store/snapshotfile"
 )
 
 const (
@@ -148,7 +148,7 @@ func copyFromOneNode(ctx context.Context, api pb.ClusterClient, req *pb.SaveSnap
 		return 0, err
 	}
 	from := &chunkReader{stream: stream, cancel: cancel}
-	manifest, err := archive.Inspect(bufio.NewReaderSize(io.TeeReader(from, to), 256<<10))
+	manifest, err := snapshotfile.Inspect(bufio.NewReaderSize(io.TeeReader(from, to), 256<<10))
 	if from.err != nil && from.err != io.EOF {
 		return 0, from.err
 	}

@@ -1,4 +1,4 @@
-// Package archive packs a folder of replicated state into one stream, and unpacks it. Backups are such
+// Package snapshotfile packs a folder of replicated state into one stream, and unpacks it. Backups are such
 // streams. A follower that is too far behind also gets one.
 //
 // An archive is a plain tar file: manifest.json, the files of the folder sorted by name, and
@@ -7,7 +7,7 @@
 //
 // Each tar member (file) has only one valid encoding, and the reader accepts no other. So every byte of the
 // stream is covered by a checksum or compared with the only valid value.
-package archive
+package snapshotfile
 
 import (
 	"archive/tar"

@@ -1,4 +1,4 @@
-package archive
+package snapshotfile
 
 import (
 	"archive/tar"

@@ -1,14 +1,14 @@
-// Package permission stores grants and denials. Package acl authorizes their changes and evaluates them.
+// Package grants stores grants and denials. Package acl authorizes their changes and evaluates them.
 //
 // Grants and denials change often, and one folder can have thousands. Each pair of subject and path therefore has
 // its own record, separate from the access clauses, so that writing a record invalidates no cached policy.
 //
 // # Files
 //
-//   - The records: permission.go
+//   - The records: grants.go
 //   - Reading and writing them: table.go, write.go, expiry.go, orphan.go
 //   - Auditing and personal data: facts.go
-package permission
+package grants
 
 import (
 	"encoding/binary"

@@ -1,4 +1,4 @@
-// Package plan stores the plans of resources: which metrics they count, and at what prices.
+// Package priceplan stores the plans of resources: which metrics they count, and at what prices.
 //
 // A plan is a list of [Versions]. A [Version] never changes once it has started. Each of its metrics
 // turns the measures of a record into a quantity, and has a price for each [Tariff].
@@ -10,4 +10,4 @@
 //   - Prices: cost.go, class.go, corrected.go
 //   - Auditing: facts.go
 //   - Older formats: format2.go
-package plan
+package priceplan
