@@ -306,7 +306,7 @@ type TransactRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The request messages of 1 to 100 calls, 1 MiB in all. In JSON, a step is the call's request with
 	// its type: {"@type": "acquired.v1.OpenAccountRequest", "path": "/account/a", "asset": "EUR"}.
-	// Reads, calls marked "alone" and a few others are refused by name: see docs/reference/transactions.md.
+	// Reads, calls with the option `alone` and a few others are refused by name: see docs/reference/transactions.md.
 	Steps []*anypb.Any `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
 	// Return the responses or the refusal, and keep nothing. The request id stays unused.
 	DryRun        bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`

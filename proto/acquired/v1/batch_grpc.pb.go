@@ -31,7 +31,7 @@ const (
 // Batch carries many calls in one. Each requires its usual permissions. In Execute and Read, each
 // succeeds or fails on its own.
 type BatchClient interface {
-	// Execute runs commands, each atomically, in no guaranteed order. Calls marked "alone" cannot be
+	// Execute runs commands, each atomically, in no guaranteed order. Calls with the option `alone` in their .proto file cannot be
 	// batched, except for the command "/acquired.v1.Usage/Reserve". If that is refused without an index,
 	// call Usage.Reserve with the same request id.
 	Execute(ctx context.Context, in *BatchRequest, opts ...grpc.CallOption) (*BatchResponse, error)
@@ -96,7 +96,7 @@ func (c *batchClient) Transact(ctx context.Context, in *TransactRequest, opts ..
 // Batch carries many calls in one. Each requires its usual permissions. In Execute and Read, each
 // succeeds or fails on its own.
 type BatchServer interface {
-	// Execute runs commands, each atomically, in no guaranteed order. Calls marked "alone" cannot be
+	// Execute runs commands, each atomically, in no guaranteed order. Calls with the option `alone` in their .proto file cannot be
 	// batched, except for the command "/acquired.v1.Usage/Reserve". If that is refused without an index,
 	// call Usage.Reserve with the same request id.
 	Execute(context.Context, *BatchRequest) (*BatchResponse, error)

@@ -46,7 +46,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Cluster administers nodes. Any node answers Status, Members and Hash, even without a leader; they
-// require Read on "/". All other calls require Admin on "/".
+// require Read on "/". Backups require Backup or Admin on "/", and all other calls Admin.
 type ClusterClient interface {
 	// Status returns the leader, and the health of each node.
 	Status(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*StatusResponse, error)
@@ -338,7 +338,7 @@ func (c *clusterClient) PreviewRootKey(ctx context.Context, in *PreviewRootKeyRe
 // for forward compatibility.
 //
 // Cluster administers nodes. Any node answers Status, Members and Hash, even without a leader; they
-// require Read on "/". All other calls require Admin on "/".
+// require Read on "/". Backups require Backup or Admin on "/", and all other calls Admin.
 type ClusterServer interface {
 	// Status returns the leader, and the health of each node.
 	Status(context.Context, *StatusRequest) (*StatusResponse, error)

@@ -102,7 +102,7 @@ type UsageClient interface {
 	Submit(ctx context.Context, in *SubmitUsageRequest, opts ...grpc.CallOption) (*SubmitUsageResponse, error)
 	// Reserve starts a sale: it authenticates a service's user, and reserves the maximum cost from the
 	// project's funds. A refusal does not use up the id. Its detail `reason` is `membership`, `action`,
-	// `levels`, `cap`, `budget`, `frozen` or `funds`, or else `credential` or `read_only` for the user's
+	// `levels`, `archived`, `cap`, `budget`, `frozen` or `funds`, or else `credential` or `read_only` for the user's
 	// authorization. Requires Meter on the resource.
 	Reserve(ctx context.Context, in *ReserveRequest, opts ...grpc.CallOption) (*ReserveResponse, error)
 	// Finish counts what a sale used, pays for it from the reservation, and releases the rest. Usage
@@ -859,7 +859,7 @@ type UsageServer interface {
 	Submit(context.Context, *SubmitUsageRequest) (*SubmitUsageResponse, error)
 	// Reserve starts a sale: it authenticates a service's user, and reserves the maximum cost from the
 	// project's funds. A refusal does not use up the id. Its detail `reason` is `membership`, `action`,
-	// `levels`, `cap`, `budget`, `frozen` or `funds`, or else `credential` or `read_only` for the user's
+	// `levels`, `archived`, `cap`, `budget`, `frozen` or `funds`, or else `credential` or `read_only` for the user's
 	// authorization. Requires Meter on the resource.
 	Reserve(context.Context, *ReserveRequest) (*ReserveResponse, error)
 	// Finish counts what a sale used, pays for it from the reservation, and releases the rest. Usage

@@ -309,7 +309,7 @@ type SetMemberCapRequest struct {
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
 	// The most that a member can use, such as "500.00", or "unlimited".
 	Amount string `protobuf:"bytes,2,opt,name=amount,proto3" json:"amount,omitempty"`
-	// Makes an exception for this member. Empty sets the default, which applies to all members but the manager.
+	// Makes an exception for this member. Empty sets the default, for all members but the manager and deputies.
 	Member string `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
 	// The asset of all caps of the project. Empty keeps it; for the first cap it is that of the project's funds.
 	Asset string `protobuf:"bytes,4,opt,name=asset,proto3" json:"asset,omitempty"`
