@@ -278,6 +278,21 @@ func (b *bank) setUp(flags string) (logs string) {
 	return logs
 }
 
+// catchUp runs single rounds until one has moved the connector's position to the present. A round leaves the position
+// alone while other cases keep slurmdbd behind.
+func (b *bank) catchUp(flags string) {
+	b.t.Helper()
+	begin := time.Now().Truncate(time.Second).UnixNano()
+	poll.Await(b.t, func() error {
+		b.once(flags)
+		roster, err := b.client.Usage.Roster(b.t.Context(), &pb.RosterRequest{Resource: resource, Plan: "basic", Measure: "billing"})
+		if err != nil {
+			return err
+		}
+		return differs("the position is current", roster.Position.GetUntilUnixNanos() >= begin, true)
+	})
+}
+
 func (b *bank) records() []*pb.CountedUsage {
 	b.t.Helper()
 	res, err := b.client.Usage.Records(b.t.Context(), &pb.UsageRecordsRequest{Resource: resource, Limit: 1000})

@@ -55,7 +55,7 @@ func releaseFlags(t *testing.T, slurm *estate.Server) {
 	b.do("slurm release " + resource + " --top flags-top --missing-billing cpus")
 	b.wantPaid(4, float64(b.elapsed("flags,flags-sub", 4)))
 
-	b.once("--observe --missing-billing cpus --since -1d")
+	b.catchUp("--observe --missing-billing cpus --since -1d")
 	b.sql("update test_job_table set time_start=time_start-600, time_end=time_end-600 where account='flags'")
 	if said := b.do("slurm release " + resource); strings.Contains(said, "--missing-billing") {
 		t.Errorf("got a warning of jobs that the connector has charged:\n%s", said)
