@@ -70,6 +70,7 @@ func TestDocumentScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"status":     exitStatus,
+			"typed":      typed,
 			"eventually": eventually,
 			"providers":  identityProviders,
 			"slapd":      startSlapd,

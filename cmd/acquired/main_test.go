@@ -72,6 +72,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"status":     exitStatus,
+			"typed":      typed,
 			"perm":       permissions,
 			"eventually": eventually,
 			"oneday":     oneDay,
