@@ -21,7 +21,8 @@ func typed(ts *testscript.TestScript, neg bool, args []string) {
 	user, terminal, err := pty.Open()
 	ts.Check(err)
 	defer user.Close()
-	_, err = fmt.Fprintln(user, args[0])
+	const endOfInput = "\x04" // so that a second prompt fails instead of waiting
+	_, err = fmt.Fprint(user, args[0]+"\n"+endOfInput)
 	ts.Check(err)
 	shown := make(chan []byte, 1)
 	go func() {
