@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -63,6 +65,26 @@ func TestCAIsReadAgain(t *testing.T) {
 	})
 }
 
+// socketLike accepts writes after the peer has closed, as a TCP socket does until a reset arrives. A pipe refuses them
+// at once, and gRPC would then give up before it reads the peer's TLS alert.
+type socketLike struct{ net.Conn }
+
+func (c socketLike) Write(data []byte) (int, error) {
+	written, err := c.Conn.Write(data)
+	if errors.Is(err, io.ErrClosedPipe) {
+		return len(data), nil
+	}
+	return written, err
+}
+
+func (n *network) dialSocket(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := n.dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	return socketLike{conn}, nil
+}
+
 // TestCertificateFailureIsNamed, although another node is down, and the call ends at its deadline.
 func TestCertificateFailureIsNamed(t *testing.T) {
 	wants := map[string]string{
@@ -75,6 +97,7 @@ func TestCertificateFailureIsNamed(t *testing.T) {
 			n.serve(t, "up:1", answeringService())
 			config := n.config("up:1", "down:1").Stranger()
 			config.Timeout = 5 * time.Second
+			config.Dialer = n.dialSocket
 			if whose == "node" {
 				config.CA = foreign.CA
 			} else {
