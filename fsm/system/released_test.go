@@ -27,6 +27,7 @@ func TestFormatOf(t *testing.T) {
 		"permission.grant":                   7,
 		"system.complete_backup":             8,
 		"identity.require_two_factor":        9,
+		"/acquired.v1.Usage/SetPrice":        10,
 		"acquired.v1.Issuer.never_released":  system.Format,
 	} {
 		if got := system.FormatOf(name); got != want {

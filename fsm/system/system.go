@@ -19,12 +19,12 @@ import (
 // an older release could not apply, and set that command's Since to it. A release
 // raises it once, whatever is new in it: format 1 is commit 944a194, format 2 is e30de22,
 // format 3 is b6ca6a2, format 4 is 11e01494, format 5 is 13c6e9b8, format 6 is fbf0d770,
-// format 7 is 97df41c6, format 8 is 01211b33, and format 9 is 470710fb.
-const Format = 10
+// format 7 is 97df41c6, format 8 is 01211b33, format 9 is 470710fb, and format 10 is 9efa4347.
+const Format = 11
 
 // OldestServedFormat is the oldest format at which a node serves its users. Below it, a cluster can only be
 // administered, backed up and upgraded. Queries and handlers outside the Cluster service may assume this format.
-const OldestServedFormat = 9
+const OldestServedFormat = 10
 
 // Commands of the package.
 var Commands command.Set

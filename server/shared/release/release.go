@@ -8,13 +8,13 @@ import (
 )
 
 // latest is the newest release. Raise it in the commit that is released.
-const latest = "v0.10.0"
+const latest = "v0.11.0"
 
 // pseudoVersion ends the version that Go gives to a commit without a tag.
 var pseudoVersion = regexp.MustCompile(`[-.](\d{14})-([0-9a-f]{12})(\+dirty)?$`)
 
 // Version returns the tag that the program was built from. Without one, it returns the newest release,
-// with the time and hash of the commit if the build recorded them: v0.10.0+20270105093000.872e630ac1d4.
+// with the time and hash of the commit if the build recorded them: v0.11.0+20270105093000.872e630ac1d4.
 func Version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

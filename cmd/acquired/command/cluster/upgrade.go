@@ -37,7 +37,7 @@ If the access tree has no auditor role, or was created before projects existed, 
 prints the commands that add what it lacks. It never changes permissions itself.
 
 --check changes nothing. It lists what this cluster needs before and after the upgrade,
-with the command for each, and refers you to the changelog. Below format 9, run it
+with the command for each, and refers you to the changelog. Below format 10, run it
 while the nodes still run their old release.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
