@@ -16,6 +16,8 @@ const (
 	wordsOfFormat8 = "testdata/01211b33.txt"
 	// wordsOfFormat9 has the texts that format 9 added or reworded.
 	wordsOfFormat9 = "testdata/470710fb.txt"
+	// wordsOfFormat10 has the texts that format 10 added.
+	wordsOfFormat10 = "testdata/9efa4347.txt"
 )
 
 type textInPackage struct{ directory, text string }
@@ -40,9 +42,9 @@ func readWords(t *testing.T, file string) (words []textInPackage) {
 
 func TestReleasedWordsAreStillProduced(t *testing.T) {
 	atFormat8 := make(map[textInPackage]bool)
-	atFormat9 := make(map[textInPackage]bool)
+	fromFormat9 := make(map[textInPackage]bool)
 	for _, l := range literalsOfStateMachine(t) {
-		atFormat9[textInPackage{l.directory, l.text}] = true
+		fromFormat9[textInPackage{l.directory, l.text}] = true
 		text := l.text
 		if l.isTemplate {
 			text, _ = Template(l.text)
@@ -55,8 +57,13 @@ func TestReleasedWordsAreStillProduced(t *testing.T) {
 		}
 	}
 	for _, words := range readWords(t, wordsOfFormat9) {
-		if !atFormat9[words] {
+		if !fromFormat9[words] {
 			t.Errorf("%s no longer produces %q at format 9", words.directory, words.text)
+		}
+	}
+	for _, words := range readWords(t, wordsOfFormat10) {
+		if !fromFormat9[words] {
+			t.Errorf("%s no longer produces %q at format 10", words.directory, words.text)
 		}
 	}
 }
