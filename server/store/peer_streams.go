@@ -14,9 +14,6 @@ import (
 // Every round of latest reads needs one small call to another node, and setting up a gRPC call costs several times as
 // much as its two messages. So nodes keep a few streams open, and use each for one request at a time.
 
-// peerStreamsFormat is the first format at which all nodes serve these streams.
-const peerStreamsFormat = 10
-
 // maxIdleStreams limits the unused streams of one method to one node. A leader also confirms its term for the rounds
 // of its followers, so it can need more than maxReadRounds.
 const maxIdleStreams = 2 * maxReadRounds
@@ -27,24 +24,16 @@ func (p *peers) askReadIndex(ctx context.Context, id string, req *statev1.ReadIn
 	if err != nil {
 		return nil, err
 	}
-	if p.store.appliedFormat() < peerStreamsFormat {
-		return statev1.NewPeerClient(conn).ReadIndex(ctx, req, grpc.WaitForReady(true))
-	}
 	return conn.readIndexes.ask(ctx, p.store.siteID(), req)
 }
 
-// askTerm calls ConfirmTerm on another node. It is given the format because it can outlast its round, and so must not
-// read the state.
-func (p *peers) askTerm(ctx context.Context, id string, format uint32) (*statev1.ConfirmTermResponse, error) {
+// askTerm calls ConfirmTerm on another node. It can outlast its round, and so must not read the state.
+func (p *peers) askTerm(ctx context.Context, id string) (*statev1.ConfirmTermResponse, error) {
 	conn, err := p.conn(id)
 	if err != nil {
 		return nil, err
 	}
-	req := &statev1.ConfirmTermRequest{}
-	if format < peerStreamsFormat {
-		return statev1.NewPeerClient(conn).ConfirmTerm(ctx, req, grpc.WaitForReady(true))
-	}
-	return conn.terms.ask(ctx, p.store.siteID(), req)
+	return conn.terms.ask(ctx, p.store.siteID(), &statev1.ConfirmTermRequest{})
 }
 
 // A streamPool holds the streams of one method on one connection. They end when the connection is closed.

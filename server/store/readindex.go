@@ -91,7 +91,7 @@ func (s *Store) leaderReadIndex(ctx context.Context, asker string, askerTerm uin
 	if err != nil {
 		return nil, err
 	}
-	if err := s.confirmTerm(ctx, voters, term, at.Format, asker, askerTerm); err != nil {
+	if err := s.confirmTerm(ctx, voters, term, asker, askerTerm); err != nil {
 		return nil, err
 	}
 	return &statev1.ReadIndexResponse{Index: index, Term: term}, nil
@@ -153,7 +153,7 @@ func (r *readIndexer) quickestFirst(voters []string) {
 }
 
 // confirmTerm returns nil once more than half of the voters are in the term.
-func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, format uint32, asker string, askerTerm uint64) error {
+func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, asker string, askerTerm uint64) error {
 	need := len(voters)/2 + 1
 	var ask []string
 	for _, voter := range voters {
@@ -182,7 +182,7 @@ func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, f
 	askUpTo := func(count int) {
 		for ; asked < min(count, len(ask)); asked++ {
 			go func(voter string) {
-				if s.termOf(asking, voter, format) != term {
+				if s.termOf(asking, voter) != term {
 					voter = ""
 				}
 				confirmed <- voter
@@ -215,8 +215,8 @@ func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, f
 }
 
 // termOf asks a node for its current term. It returns 0 if the node does not respond.
-func (s *Store) termOf(ctx context.Context, node string, format uint32) uint64 {
-	res, err := s.peers.askTerm(ctx, node, format)
+func (s *Store) termOf(ctx context.Context, node string) uint64 {
+	res, err := s.peers.askTerm(ctx, node)
 	if err != nil {
 		return 0
 	}

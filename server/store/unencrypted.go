@@ -35,7 +35,7 @@ func (s *Store) UnencryptedMembers(ctx context.Context) (ids []string) {
 		ids = append(ids, s.config.Node)
 	}
 	for id, answer := range s.peers.helloAll(ctx, s.otherMembers()) {
-		if answer.HasDiskKey != nil && !*answer.HasDiskKey {
+		if !answer.GetHasDiskKey() {
 			ids = append(ids, id)
 		}
 	}
