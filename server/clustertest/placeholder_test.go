@@ -46,7 +46,6 @@ func TestPlaceholdersAreNeverStored(t *testing.T) {
 	})
 }
 
-// The command line of 0.9 dumps no grants or denials if the format is missing.
 func TestExportNamesTheFormat(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	pb "acquired/proto/acquired/v1"
 	web "acquired/server/console"
 	"acquired/server/servertest"
-	"acquired/server/shared/frontend/pricing"
 )
 
 // This file has the fixtures of the tests that cover every form. A new form needs none if a page of filledCentre links
@@ -89,7 +88,7 @@ func (c *filledCentre) fillMoney(t *testing.T) {
 	}
 	c.admin.newResource("hpc", "slurm").want(t, http.StatusOK, "Created")
 	c.admin.newResource("gpu", "slurm").want(t, http.StatusOK, "Created")
-	must(pricing.Set(ctx, api, &pb.SetPriceRequest{
+	must(pb.NewUsageClient(api).SetPrice(ctx, &pb.SetPriceRequest{
 		Resource: "/resource/gpu", Prices: []*pb.PriceChange{{Price: "3"}}, FromUnixNanos: time.Date(2000, time.March, 1, 0, 0, 0, 0, time.UTC).UnixNano(),
 	}))
 	must(api.Allocation.Grant(ctx, &pb.GrantAllocationRequest{Project: "/project/p", Source: "/account/grant", Amount: "9000", EndUnixNanos: inDays(300)}))

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/billing"
-	fsmproject "acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/shared/frontend/pricing"
@@ -206,10 +205,6 @@ func endedPayerAnswer(_ *visit, _ values, res proto.Message) (done string, warni
 
 // editedPayer returns the payer that ChangeAddress describes, and all of the project's own payers.
 func (v *visit) editedPayer(vs values) (edited *pb.Payer, own []*pb.Payer, _ error) {
-	// In earlier formats, shortening a payer would also replace the payers of other resources.
-	if v.site.Format() < fsmproject.CoveredPayersFormat {
-		return nil, nil, fault.Conflict.New(`a payer cannot be changed here until the cluster is upgraded: ask an operator to run "acquired cluster upgrade", or choose "Set a payer"`)
-	}
 	res, err := v.project.Payers(v.Context(), &pb.PayersRequest{Project: vs["project"]})
 	if err != nil {
 		return nil, nil, err

@@ -130,7 +130,7 @@ func initialPrice(_ *visit, vs values) (values, error) {
 }
 
 func sendPrice(v *visit, req proto.Message) (proto.Message, error) {
-	return pricing.Set(v.once(), v.Caller, req.(*pb.SetPriceRequest))
+	return v.usage.SetPrice(v.once(), req.(*pb.SetPriceRequest))
 }
 
 func priceForApproval(v *visit, req proto.Message) (proto.Message, error) {

@@ -47,8 +47,6 @@ type Config struct {
 	Start func(ctx context.Context, key string) (credential string, err error)
 	// Centre returns the centre's name and help address, without a login or a leader. It may be nil.
 	Centre func() *pb.CentreResponse
-	// Format returns the cluster's format, which decides what some commands mean.
-	Format func() uint32
 	// Sample makes every page say that it shows sample data.
 	Sample bool
 }

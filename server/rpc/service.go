@@ -28,8 +28,6 @@ type Backend interface {
 	ProposeSystem(name string, req proto.Message) error
 	// Hold repeats the attempt while it fails because the leader is changing.
 	Hold(ctx context.Context, attempt func() error) error
-	// CheckForwardFormat refuses a call, by its full name, that is newer than the cluster's format.
-	CheckForwardFormat(ctx context.Context, call string, messages ...proto.Message) error
 	// ForwardSystem is ProposeSystem on any node, for the commands in Service.SystemCommands.
 	ForwardSystem(ctx context.Context, name string, req proto.Message) error
 	Clock() *clock.Clock

@@ -64,9 +64,6 @@ func (s *Store) CheckForwardFormat(ctx context.Context, call string, messages ..
 	return nil
 }
 
-// Format returns the cluster's format, as far as this node has applied the log.
-func (s *Store) Format() uint32 { return s.appliedFormat() }
-
 func (s *Store) appliedFormat() uint32 {
 	view := s.machine.View(command.Caller{})
 	defer view.Close()

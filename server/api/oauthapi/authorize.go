@@ -85,9 +85,6 @@ func (p *Provider) Authorize(ctx context.Context, query url.Values, credential s
 		}
 		err := a.parse()
 		if err == nil {
-			err = checkFormatAllows(v, a.scopes)
-		}
-		if err == nil {
 			err = p.readHint(v, now, &a)
 		}
 		if err == nil {

@@ -34,10 +34,6 @@ func (p *Provider) beginDeviceFlow(r *clientRequest) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = p.read(r.ctx, func(v *command.ReadView, _ int64) error { return checkFormatAllows(v, scopes) })
-	if err != nil {
-		return nil, err
-	}
 	userCode := token.NewUserCode()
 	code := &statev1.DeviceCode{Secret: userCode + "." + rand.Text(), Grant: token.NewID(), ClientBorn: r.client.Workload.NodeID}
 	digest := sha256.Sum256([]byte(code.Secret))

@@ -12,7 +12,6 @@ import (
 	"acquired/fsm/identity"
 	"acquired/fsm/notify"
 	"acquired/fsm/source"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 )
 
@@ -25,9 +24,6 @@ const (
 	// services that verify credentials expect the cluster's usual audience.
 	scopeGateway = "acquired.gateway"
 )
-
-// gatewayFormat is the first format in which all nodes accept the audience of scopeGateway.
-const gatewayFormat = 10
 
 var scopes = []string{scopeOpenID, scopeProfile, scopeEmail, scopeGroups, identity.ScopeOffline, identity.ScopeAPI, identity.ScopeRead, scopeGateway}
 
@@ -60,14 +56,6 @@ func parseOwnScopes(text string) ([]string, error) {
 		return append(access, scopeGateway), nil
 	}
 	return access, nil
-}
-
-// checkFormatAllows refuses scopes whose token some nodes of the cluster might not accept.
-func checkFormatAllows(v *command.ReadView, asked []string) error {
-	if slices.Contains(asked, scopeGateway) && system.CurrentFormat(v) < gatewayFormat {
-		return refuse("invalid_scope", "the scope acquired.gateway requires format 10: an operator must run cluster upgrade")
-	}
-	return nil
 }
 
 // narrowScopes returns the scopes that a refresh asks for, or nil if it names none.

@@ -11,7 +11,6 @@ import (
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/source"
-	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 )
@@ -33,23 +32,6 @@ func TestApplicationsGetNoUnverifiedAddress(t *testing.T) {
 			_, got := userClaims(v, v.Time, grant, &identity.Client{})["email"]
 			if got != verified {
 				t.Errorf("login %d: the claims have an address: got %t, want %t", i, got, verified)
-			}
-		})
-	}
-}
-
-// A node of 0.9 refuses a token with the gateway's audience.
-func TestTheGatewayScopeWaitsForFormat10(t *testing.T) {
-	m := fsmtest.New(t)
-	for _, format := range []uint32{9, 10} {
-		fsmtest.Must(m.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: format})
-		m.View(func(v *command.ReadView) {
-			if err := checkFormatAllows(v, []string{identity.ScopeAPI}); err != nil {
-				t.Errorf("format %d: %v", format, err)
-			}
-			err := checkFormatAllows(v, []string{identity.ScopeAPI, scopeGateway})
-			if isRefused := err != nil; isRefused != (format == 9) {
-				t.Errorf("format %d: got %v for the gateway's scope", format, err)
 			}
 		})
 	}

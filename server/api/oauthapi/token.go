@@ -147,7 +147,7 @@ func (p *Provider) clientCredentials(r *clientRequest) (issuance, error) {
 		workload := r.client.Workload
 		g.Principal, g.Born, g.Epoch = string(workload.Path), workload.NodeID, identity.CredentialEpoch(v, workload.Path, workload.NodeID)
 		g.AuthenticatedUnixNanos, g.ExpiresUnixNanos = now, now+int64(tokenLifetime)
-		return checkFormatAllows(v, asked)
+		return nil
 	})
 	if err == nil {
 		err = p.server.ForwardSystem(r.ctx, identity.StartGrant.Name, g)

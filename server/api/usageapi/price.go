@@ -23,9 +23,6 @@ import (
 // SetPrice changes prices in a plan. It runs on the leader, which converts the units and proposes the whole plan, so
 // that the rules for units can change without changing what a log entry means.
 func (a *API) SetPrice(ctx context.Context, req *pb.SetPriceRequest) (*pb.SetPriceResponse, error) {
-	if err := a.server.CheckForwardFormat(ctx, pb.Usage_SetPrice_FullMethodName); err != nil {
-		return nil, err
-	}
 	if req.DryRun {
 		change, err := a.prepare(ctx, req)
 		if err != nil {

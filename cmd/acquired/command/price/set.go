@@ -77,7 +77,7 @@ func setPrice(ctx context.Context, cmd *cobra.Command, c *client.Client, req *pb
 	if err := createPricedTier(ctx, cmd, c, req); err != nil {
 		return nil, err
 	}
-	res, err := pricing.Set(ctx, c, req)
+	res, err := c.Usage.SetPrice(ctx, req)
 	if err != nil {
 		return nil, err
 	}

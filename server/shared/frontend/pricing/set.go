@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math/big"
 	"slices"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -33,34 +32,11 @@ const (
 	maxText    = 255
 )
 
-// Set calls Usage.SetPrice. A cluster of the last release lacks that call, so Set then does the same work here, but
-// cannot detect a concurrent change.
-func Set(ctx context.Context, conn grpc.ClientConnInterface, req *pb.SetPriceRequest) (*pb.SetPriceResponse, error) {
-	api := pb.NewUsageClient(conn)
-	res, err := api.SetPrice(ctx, req)
-	if !fault.IsUnsupported(err) {
-		return res, err
-	}
-	change, err := Prepare(ctx, conn, req, time.Now().UnixNano())
-	if err != nil {
-		return nil, err
-	}
-	change.Put.IfLastVersion = nil
-	if req.DryRun {
-		return change.Preview(), nil
-	}
-	stored, err := api.PutPlan(ctx, change.Put)
-	if err != nil {
-		return nil, err
-	}
-	return change.Result(stored), nil
-}
-
-// DryRun is Set without the change.
+// DryRun calls Usage.SetPrice without making the change.
 func DryRun(ctx context.Context, conn grpc.ClientConnInterface, req *pb.SetPriceRequest) (*pb.SetPriceResponse, error) {
 	req = proto.CloneOf(req)
 	req.DryRun = true
-	return Set(ctx, conn, req)
+	return pb.NewUsageClient(conn).SetPrice(ctx, req)
 }
 
 // ForApproval returns the call that a request for approval stores in place of req. It always adds a version, so that

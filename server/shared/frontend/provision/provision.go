@@ -50,7 +50,7 @@ func (r *Resource) Create(ctx context.Context, conn grpc.ClientConnInterface) (*
 	if err := r.createMissing(ctx, conn); err != nil {
 		return nil, err
 	}
-	return pricing.Set(ctx, conn, r.Price)
+	return pb.NewUsageClient(conn).SetPrice(ctx, r.Price)
 }
 
 // createMissing creates the asset, the resource and the two accounts if they are missing. An existing pool keeps its
