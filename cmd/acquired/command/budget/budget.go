@@ -90,7 +90,6 @@ Allocations are outside the budget. For periods and shares, see "acquired projec
 		ArgTypes:  argtype.Args{argtype.Project, argtype.Amount},
 		FlagTypes: argtype.Flags{"account": argtype.Account, "resource": argtype.Resource},
 	}.With(g, req)
-	fallBackToEmptyAmount(cmd)
 	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
 		return completeBudget(cmd, g, req, args)
 	})
@@ -103,19 +102,6 @@ func hintBudgetFlags(err error) error {
 		return cli.WithHint(err, "to give these resources their own budget, add --keep-others and a separate --account")
 	}
 	return project.HintPayerFlags(err)
-}
-
-// fallBackToEmptyAmount repeats the command without an amount if the cluster rejects "unlimited". That is how a budget
-// is removed below format 10.
-func fallBackToEmptyAmount(cmd *cobra.Command) {
-	set := cmd.RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		err := set(cmd, args)
-		if args[1] == project.NoBudget && errors.Is(err, fault.Invalid) {
-			return set(cmd, []string{args[0], ""})
-		}
-		return err
-	}
 }
 
 // completeBudget fills in the settings that the command line leaves out, from the current payer.

@@ -112,7 +112,7 @@ Each run creates new credentials. The private key never leaves your machine.`,
 	argtype.Declare(cmd, argtype.Project, argtype.Text)
 	cmd.Flags().StringVar(&principal, "principal", "", "the member to create them for (default: you)")
 	argtype.DeclareFlag(cmd.Flags(), "principal", argtype.Principal)
-	cmd.Flags().Bool("limited", true, "has no effect: the key is always limited") // the manual of 0.9 shows it
+	cmd.Flags().Bool("limited", true, "has no effect: the key is always limited") // the manual of 0.10 lists it
 	cmd.Flags().Lookup("limited").Hidden = true
 	cmd.Flags().Uint32Var(&days, "days", 30, "validity in days, up to 366")
 	cmd.Flags().StringVar(&ec2, "ec2-url", "", "URL of the project's compute service")
