@@ -122,7 +122,7 @@ func (c *Cluster) WaitKnown(by, id string, within time.Duration) {
 }
 
 // WantSameHash fails the test unless the nodes named have the same state hash
-// at one index, and the same audit log as far as their releases report it.
+// at one index, and the same audit log.
 func (c *Cluster) WantSameHash(nodes ...string) {
 	c.t.Helper()
 	cl := c.dialNow(nodes...)
@@ -139,9 +139,7 @@ func (c *Cluster) WantSameHash(nodes ...string) {
 		}
 		seen++
 		hashes[n.Hash] = true
-		if n.AuditHead != nil {
-			auditHashes[n.AuditHead.Hash] = true
-		}
+		auditHashes[n.AuditHead.GetHash()] = true
 	}
 	if len(auditHashes) > 1 {
 		c.t.Errorf("audit heads: %v, want the same one on each of %v", res.Nodes, nodes)

@@ -47,7 +47,7 @@ type Op struct {
 	Default bool `json:"default,omitempty"`
 	// Plain marks a seen read that was sent without an index.
 	Plain bool `json:"plain,omitempty"`
-	// Agent is the process of the node that answered. It is 0 if that is uncertain, or of the previous release.
+	// Agent is the process of the node that answered. It is 0 if that is uncertain.
 	Agent int `json:"agent,omitempty"`
 	// Repeat marks a write that was answered before, sent again with the same request id.
 	Repeat   bool          `json:"repeat,omitempty"`

@@ -103,7 +103,7 @@ func checkRealTime(h *History) *Violation {
 			return &Violation{"an answer has no index", []*Op{op}}
 		case op.Write() && !op.Repeat && op.Index <= newest.Index:
 			return &Violation{"a write took effect at an index that was visible before it was sent", []*Op{newest, op}}
-		case op.Default && op.Agent != 0 && op.Index < newest.Index: // the previous release does not promise this
+		case op.Default && op.Index < newest.Index:
 			return &Violation{"a default read is older than an earlier answer", []*Op{newest, op}}
 		case !op.Default && op.Read == client.Latest && op.Index < newest.Index:
 			return &Violation{"a latest read is older than an earlier answer", []*Op{newest, op}}

@@ -153,8 +153,6 @@ func (n *Nemesis) compareHashes(ctx context.Context) error {
 			return Broken{fmt.Errorf("the state hashes differ: %v and %v", hashes[0], h)}
 		}
 	}
-	// Nodes of the last release report no audit head.
-	hashes = slices.DeleteFunc(hashes, func(h *pb.NodeHash) bool { return h.AuditHead == nil })
 	for _, h := range hashes {
 		if !proto.Equal(h.AuditHead, hashes[0].AuditHead) {
 			return Broken{fmt.Errorf("the audit logs differ: %v and %v", hashes[0], h)}

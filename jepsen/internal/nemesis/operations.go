@@ -9,7 +9,6 @@ import (
 	"math"
 	"os"
 	"slices"
-	"strings"
 
 	"google.golang.org/grpc/metadata"
 
@@ -156,18 +155,10 @@ func (n *Nemesis) restore(ctx context.Context) (effect, error) {
 	return effect{proof: fmt.Sprintf("the state of index %d replaced that of %d, at %d", r.Backup, before, r.Index)}, nil
 }
 
-// restoreSnapshot restores a file, and accepts each risk for which that is refused: the workloads revoke access all the
-// time, and some runs mix encrypted and plain nodes. It adds no flag unasked, because the last release knows neither.
+// restoreSnapshot restores a file, and accepts the risks for which that would be refused: the workloads revoke access
+// all the time, and some runs mix encrypted and plain nodes.
 func (n *Nemesis) restoreSnapshot(ctx context.Context, file string) (index uint64, err error) {
-	args := []string{"restore", file, "--yes"}
-	index, err = n.snapshotCommand(ctx, args...)
-	for _, flag := range []string{"--unencrypted", "--revive-access"} {
-		if err != nil && strings.Contains(err.Error(), "add "+flag) {
-			args = append(args, flag)
-			index, err = n.snapshotCommand(ctx, args...)
-		}
-	}
-	return index, err
+	return n.snapshotCommand(ctx, "restore", file, "--yes", "--unencrypted", "--revive-access")
 }
 
 // snapshotCommand runs "cluster snapshot", and returns the index that it prints.

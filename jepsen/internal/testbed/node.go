@@ -39,7 +39,6 @@ type Node struct {
 // agent is one run of the program. Node.mu guards it.
 type agent struct {
 	process *os.Process
-	program string
 	paused  bool
 	// mayExit is set when an exit is the expected result of a fault.
 	mayExit bool
@@ -68,7 +67,7 @@ func (n *Node) Start() error {
 	if err := n.Host.Start(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", n.ID, err)
 	}
-	a := &agent{process: cmd.Process, program: n.Program, exited: make(chan struct{})}
+	a := &agent{process: cmd.Process, exited: make(chan struct{})}
 	n.mu.Lock()
 	n.agent = a
 	n.mu.Unlock()
@@ -128,10 +127,10 @@ func (n *Node) logLine(a *agent, line string) {
 	}
 }
 
-// TestedAgent returns the process id of the node's last agent, or 0 if that is of the previous release.
-func (n *Node) TestedAgent() int {
+// AgentPID returns the process id of the node's last agent, or 0 if it has had none.
+func (n *Node) AgentPID() int {
 	a := n.current()
-	if a.process == nil || a.program == n.cluster.previous {
+	if a.process == nil {
 		return 0
 	}
 	return a.process.Pid

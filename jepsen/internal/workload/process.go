@@ -227,9 +227,9 @@ func (c *caller) attempt(ctx context.Context, op *history.Op, method string, res
 	ctx, cancel := context.WithTimeout(metadata.NewOutgoingContext(ctx, headers), timeout)
 	defer cancel()
 	var answer metadata.MD
-	op.Agent = nodes[p.node].TestedAgent()
+	op.Agent = nodes[p.node].AgentPID()
 	err = fault.FromGRPC(p.load.conns[c.conns][p.node].Invoke(ctx, method, op.Request, response, grpc.Header(&answer)))
-	if nodes[p.node].TestedAgent() != op.Agent {
+	if nodes[p.node].AgentPID() != op.Agent {
 		op.Agent = 0
 	}
 	if p.failures++; !errors.Is(err, fault.Unavailable) {

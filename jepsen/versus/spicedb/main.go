@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"acquired/jepsen/versus/internal/harness"
-	"acquired/proto/fault"
 )
 
 // settings are the flags.
@@ -184,12 +183,7 @@ func compareGrants(ctx context.Context, s settings, w *world, sides []side) erro
 	w.addGrants()
 	for _, side := range sides {
 		log.Printf("%s: loading %d grants", side, len(w.grants.all))
-		err := side.loadGrants(ctx, w)
-		if fault.IsUnsupported(err) {
-			log.Printf("skipping the rows with grants, which %s does not support: %v", s.acquired, err)
-			return nil
-		}
-		if err != nil {
+		if err := side.loadGrants(ctx, w); err != nil {
 			return fmt.Errorf("load grants into %s: %w", side, err)
 		}
 	}
