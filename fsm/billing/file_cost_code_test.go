@@ -40,7 +40,6 @@ func TestCostCodeLeavesClosedFilesAlone(t *testing.T) {
 	e.spend(60, "03-05")
 	e.spend(40, "04-01")
 	e.setCostCode(ownAccount, "CODE")
-	e.wantFile("2026-03", "open: 2026-03 payment physics 60.00")
 	e.at("2026-04-05T00:00:00Z")
 	e.Upgrade()
 	e.at("2026-05-05T00:00:00Z")

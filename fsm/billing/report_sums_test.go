@@ -87,8 +87,6 @@ func TestCountWithSeveralMetrics(t *testing.T) {
 	e.at("2026-03-20T00:00:00Z")
 	e.wantSubmit("counted, counted", "store 2026-03-10T10:00:00Z plan=mixed gib=2 calls=1000 billing=3", "store 2026-03-10T11:00:00Z plan=mixed gib=4 billing=7")
 	want := ask(e, e.Operator, billing.Report, &pb.UsageReportRequest{}).Rows[0].Amount
-	_, err := e.report(e.Operator, &pb.UsageReportRequest{Count: true})
-	wantFault(t, err, fault.Conflict, "requires format 5")
 	e.Upgrade()
 	e.wait(1)
 	for _, by := range []string{"project", "consumer", "day"} {

@@ -8,23 +8,15 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
-	"acquired/fsm/system"
 )
 
 // This file ties a login to its SSH key, so that the login ends however the key is removed: by its user, an admin,
 // a directory's sync or an access file.
 
-// sshLoginFormat is the first format in which a login's origin names its SSH key. Older nodes would misread it.
-const sshLoginFormat = 10
-
 // SSHLoginOrigin returns the origin of a login with a stored SSH key. line is the text of its annotation, and expires
 // is as for SSHKeyOrigin.
-func SSHLoginOrigin(r kv.Reader, line string, expires int64) string {
-	origin := SSHKeyOrigin(expires)
-	if system.CurrentFormat(r) < sshLoginFormat {
-		return origin
-	}
-	return origin + command.SSHKeyMark + sshKeyDigest(line)
+func SSHLoginOrigin(line string, expires int64) string {
+	return SSHKeyOrigin(expires) + command.SSHKeyMark + sshKeyDigest(line)
 }
 
 // sshKeyDigest identifies the key in a line "TYPE BASE64 COMMENT", whatever its comment.

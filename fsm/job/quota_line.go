@@ -5,7 +5,6 @@ import (
 
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
-	"acquired/fsm/system"
 )
 
 // This file keeps small jobs from starving a large job under a quota. Suppose that a project has a quota
@@ -47,7 +46,7 @@ func newQuotaSearch() quotaSearch {
 func quotaChooser(v *command.ReadView) *chooser {
 	r := v.CountingWork()
 	c := &chooser{r: r, now: v.Time, meter: kv.MeterOf(r), quotaSearch: newQuotaSearch()}
-	c.mayBackfill = system.CurrentFormat(r) >= quotaBackfillFormat
+	c.mayBackfill = true
 	return c
 }
 

@@ -89,7 +89,7 @@ func (v *reader) describe(r *request) *pb.AskedCommand {
 		if r.isSuspended(v) {
 			res.State = "suspended"
 		}
-		if reason, _ := r.outdated(v.tx, req, v.told.Known); reason != "" && v.tx.Format >= 3 {
+		if reason, _ := r.outdated(v.tx, req, v.told.Known); reason != "" {
 			res.State, res.Answer = "outdated", reason
 		}
 		res.AwaitsAnswer, res.Warnings = r.awaitsAnswer(), r.twinWarning(v.tx)

@@ -54,10 +54,7 @@ func TestKeysAndLoginsOfFormat9SurviveTheUpgrade(t *testing.T) {
 	key := byKey(m, &pb.CreateAccessKeyRequest{})
 	created := accessKey(m.As(key), aliceUser)
 	addSSHKey(m, sshLine)
-	session := loginWithSSHKey(m, sshLine, 0)
-	if session.Origin != "" {
-		t.Errorf("got the origin %q, which nodes of format 9 do not know", session.Origin)
-	}
+	session := login(m, command.BySSH, 0) // at format 9, its origin did not name the key
 
 	m.Upgrade()
 	wantAccessKeys(t, m, aliceUser, key.Key, created)
@@ -70,7 +67,7 @@ func addSSHKey(m *fsmtest.Machine, line string) (unique uint64) {
 
 func loginWithSSHKey(m *fsmtest.Machine, line string, expires int64) command.Caller {
 	session := login(m, command.BySSH, 0)
-	m.View(func(v *command.ReadView) { session.Origin = identity.SSHLoginOrigin(v, line, expires) })
+	session.Origin = identity.SSHLoginOrigin(line, expires)
 	return session
 }
 

@@ -302,7 +302,7 @@ func (e *Explainer) setPayer(c *pb.SetPayerRequest) {
 	}
 	// The request replaces the project's own payers of the resources that it covers (with KeepOthers, only of those that
 	// it names), except those that start after the new payer ends.
-	replacesAll := !c.KeepOthers && (len(c.Accounts) == 0 || system.CurrentFormat(e.v) < project.CoveredPayersFormat)
+	replacesAll := !c.KeepOthers && len(c.Accounts) == 0
 	isReplaced := func(resource string) bool {
 		return slices.ContainsFunc(c.Resources, func(named string) bool {
 			return resource == named || !c.KeepOthers && strings.HasPrefix(resource, named+"/")

@@ -21,5 +21,5 @@ func sshLoginOrigin(v *command.ReadView, p path.Path, key ssh.PublicKey, expires
 			line = annotation.Text
 		}
 	}
-	return identity.SSHLoginOrigin(v, line, expires)
+	return identity.SSHLoginOrigin(line, expires)
 }

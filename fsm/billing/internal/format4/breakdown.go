@@ -9,7 +9,6 @@ import (
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
-	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/facts"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/project"
@@ -199,20 +198,6 @@ func (p *FundedPart) PaidByShare() (paid schema.Amounts) {
 		paid = append(paid, c.Total(bill.Paid))
 	}
 	return paid
-}
-
-// OnlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one.
-func (b *Breakdown) OnlyTariff() (only priceplan.Tariff, ok bool) {
-	if _, end := calendar.Month(b.Key.Month); len(b.Parts) == 0 || len(b.Segments) > 0 && b.Sealed < end {
-		return only, false
-	}
-	only = b.Parts[0].Funds.Tariff
-	for i := range b.Parts {
-		if funds := &b.Parts[i].Funds; !funds.IsCharged() || funds.Tariff != only {
-			return only, false
-		}
-	}
-	return only, true
 }
 
 // HasUncharged reports whether some of the bill's usage is free.

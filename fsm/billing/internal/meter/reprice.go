@@ -28,7 +28,7 @@ var CorrectPrice = command.Since(3, command.Audited(
 // PreviewPrice returns what CorrectPrice would change.
 var PreviewPrice = command.DefineQuery(&schema.Commands, "usage.preview_price", mayPreviewPrice,
 	func(v *command.ReadView, req *pb.CorrectPriceRequest) (*pb.CorrectPriceResponse, error) {
-		batch := NewBatch(v.Trial(max(3, system.CurrentFormat(v))))
+		batch := NewBatch(v.Trial(system.CurrentFormat(v)))
 		if err := batch.repriceAtOnce(req); err != nil {
 			return nil, err
 		}

@@ -9,7 +9,6 @@ import (
 	"acquired/fsm/core/path"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 )
 
@@ -70,7 +69,7 @@ func (files *Files) SupplyCostCodes(tx *command.Tx) (done bool) {
 // PreviewCostCode gives a posting of an open file the code that it would get if the file closed now.
 func (p *Posting) PreviewCostCode(v *command.ReadView) {
 	files, started := LoadFiles(v)
-	if started && p.FileMonth >= files.FirstOpen && system.CurrentFormat(v) >= closingCodeFormat {
+	if started && p.FileMonth >= files.FirstOpen {
 		p.supplyCostCode(v, v.Time)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/ledger"
-	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -26,9 +25,6 @@ type billRow struct {
 // billRows returns the current rows of a bill. The project's name is never hidden, because the caller may Read the
 // project or provides the resource.
 func billRows(v *command.ReadView, b *bill.Bill, names *acl.Names) []billRow {
-	if system.CurrentFormat(v) < 4 {
-		return []billRow{billRowFormat3(v, b, names)}
-	}
 	return rowsOfSummary(v, b, settle.Summarize(v, b), names)
 }
 

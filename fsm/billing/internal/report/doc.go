@@ -9,5 +9,4 @@
 //   - Bills and receipts: bill_*.go, receipt.go
 //   - Records and running instances: record_list.go, running_list.go
 //   - Shared by several of these: lines.go, sums.go, fraction.go, consumer_names.go
-//   - Older formats: format3.go
 package report

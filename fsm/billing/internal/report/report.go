@@ -151,10 +151,7 @@ func report(v *command.ReadView, req *pb.UsageReportRequest) (*pb.UsageReportRes
 
 func (b *builder) addRequested(req *pb.UsageReportRequest) error {
 	if (req.Count || b.isByPerson) && !b.hasSums {
-		if b.format >= daily.Format {
-			return fault.Conflict.New("the upgrade to format %d is still adding up the existing usage: a report by person or with counts is available when it has finished", daily.Format)
-		}
-		return fault.Conflict.New(`a report by person or with counts requires format %d: run "acquired cluster upgrade", and wait until it has added up the existing usage`, daily.Format)
+		return fault.Conflict.New("the upgrade to format %d is still adding up the existing usage: a report by person or with counts is available when it has finished", daily.Format)
 	}
 	scope, _ := meter.ParseScope(req.Project, req.Resource)
 	if err := scope.CheckExists(b.v); err != nil {
@@ -195,7 +192,6 @@ type builder struct {
 	incomplete   map[schema.BillKey]bool
 	rates        map[rateKey]*rate
 	lineRates    map[chargedLine][]*rate
-	assets       map[schema.BillKey]string
 	charges      map[schema.BillKey][]bill.Charge
 	timelines    map[schema.ProjectPlanKey]funds.Timeline
 	gaugeWindows map[gaugeMonths][]priceplan.Window
@@ -215,7 +211,6 @@ func newBuilder(v *command.ReadView, by []string) *builder {
 		visibleNames: acl.NamesFor(v, &v.Caller, v.Time),
 		rates:        make(map[rateKey]*rate),
 		lineRates:    make(map[chargedLine][]*rate),
-		assets:       make(map[schema.BillKey]string),
 		charges:      make(map[schema.BillKey][]bill.Charge),
 		timelines:    make(map[schema.ProjectPlanKey]funds.Timeline),
 		dayNames:     make(map[int64]string),

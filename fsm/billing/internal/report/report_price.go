@@ -100,11 +100,6 @@ func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID, mode ch
 // tariffShares returns the tariffs in which a line is charged in a month, or would be if it is on no bill. If the bill
 // charges 30 % of the line in one tariff and 70 % in another, each series and day of the line is split 30:70 too.
 func (b *builder) tariffShares(s *bill.Series, m *priceplan.Metric, month int64, line bill.LineID) []pricedShare {
-	whole := big.NewRat(1, 1)
-	// Before format 4, a line is charged in a single asset, without a class.
-	if b.format < 4 {
-		return []pricedShare{{priceplan.Tariff{Asset: b.assetFormat3(s, m, month)}, whole}}
-	}
 	var shares []pricedShare
 	total := new(big.Rat)
 	for _, c := range b.chargesOf(s, month) {
@@ -115,7 +110,7 @@ func (b *builder) tariffShares(s *bill.Series, m *priceplan.Metric, month int64,
 		}
 	}
 	if total.Sign() == 0 {
-		return []pricedShare{{b.usualTariff(s, m, month), whole}}
+		return []pricedShare{{b.usualTariff(s, m, month), big.NewRat(1, 1)}}
 	}
 	for _, share := range shares {
 		share.fraction.Quo(share.fraction, total)

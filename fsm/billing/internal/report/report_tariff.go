@@ -7,7 +7,6 @@ import (
 	"acquired/fsm/billing/internal/item"
 	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
-	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/kv"
 )
 
@@ -73,8 +72,8 @@ func (b *builder) pricesOf(key lineOfBill) *linePrices {
 
 // onlyRate returns the single rate of a line, or nil if its bill must be evaluated to find the rates.
 func (b *builder) onlyRate(s *bill.Series, key lineOfBill) []*rate {
-	// There is no shortcut before format 4, or for usage that arrived after its month had closed.
-	if b.format < 4 || key.Late != 0 {
+	// There is no shortcut for usage that arrived after its month had closed.
+	if key.Late != 0 {
 		return nil
 	}
 	p := b.pricesOf(key)
@@ -125,8 +124,8 @@ func (b *builder) assetOfFreeLine(s *bill.Series, key lineOfBill, p *linePrices)
 // tariffOfBill returns the tariff of a bill, and false unless the bill is known to have only one.
 func (b *builder) tariffOfBill(key schema.BillKey) (priceplan.Tariff, bool) {
 	span := schema.Span{Month: key.Month, First: key.Project, Last: key.Project}
-	// Read the tariffs of all the report's projects in one scan. Formats before item.Format only allow one project.
-	if len(b.spans) == 1 && b.format >= item.Format {
+	// Read the tariffs of all the report's projects in one scan.
+	if len(b.spans) == 1 {
 		span.First, span.Last = b.spans[0].First, b.spans[0].Last
 	}
 	if !b.readSpans[span] {
@@ -138,7 +137,7 @@ func (b *builder) tariffOfBill(key schema.BillKey) (priceplan.Tariff, bool) {
 }
 
 func (b *builder) readTariffs(span schema.Span) {
-	for shared := range settle.SharedTariffs(b.v, span) {
+	for shared := range item.SharedTariffs(b.v, span) {
 		b.billTariffs[shared.Bill] = shared.Tariff
 	}
 }

@@ -13,8 +13,7 @@ import (
 
 // sumReader reads plans and daily sums (precomputed usage totals for each day) for one query.
 type sumReader struct {
-	v      *command.ReadView
-	format uint32
+	v *command.ReadView
 	// hasSums is false until the upgrade has added all records to the sums.
 	hasSums bool
 	plans   map[schema.ProjectPlanKey]priceplan.Versions
@@ -22,9 +21,8 @@ type sumReader struct {
 }
 
 func newSumReader(v *command.ReadView) *sumReader {
-	format := system.CurrentFormat(v)
 	return &sumReader{
-		v: v, format: format, hasSums: format >= daily.Format && !daily.IsBackfilling(v),
+		v: v, hasSums: system.CurrentFormat(v) >= daily.Format && !daily.IsBackfilling(v),
 		plans: make(map[schema.ProjectPlanKey]priceplan.Versions), names: daily.NewNames(v),
 	}
 }

@@ -3,11 +3,9 @@ package settle
 import (
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/format4"
-	"acquired/fsm/billing/internal/item"
 	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
-	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 )
 
@@ -58,13 +56,4 @@ func hasMoneyToMoveFormat4(tx *command.Tx, b *bill.Bill) bool {
 	}
 	reading := format4.Evaluate(tx, b, versions, tx.Time)
 	return len(reading.Debts()) > 0 || reading.OwesRefund()
-}
-
-func sharedTariffsFormat4(r kv.Reader, project uint64, month int64) (tariffs []item.SharedTariff) {
-	for old := range format4.Breakdowns.Between(r, schema.FirstBillKey(project, month), schema.FirstBillKey(project, month+1)) {
-		if only, ok := old.OnlyTariff(); ok {
-			tariffs = append(tariffs, item.SharedTariff{Bill: old.Key, Tariff: only})
-		}
-	}
-	return tariffs
 }

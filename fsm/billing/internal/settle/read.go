@@ -3,7 +3,6 @@ package settle
 import (
 	"iter"
 	"math/big"
-	"slices"
 
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/convert"
@@ -11,7 +10,6 @@ import (
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/item"
 	"acquired/fsm/billing/internal/priceplan"
-	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
@@ -76,13 +74,4 @@ func AllPayments(v *command.ReadView) iter.Seq[bill.Payment] {
 			}
 		}
 	}
-}
-
-// SharedTariffs returns the bills in a range whose usage all has one tariff (asset and price class). Before format 5,
-// the range must be limited to one project.
-func SharedTariffs(r kv.Reader, span schema.Span) iter.Seq[item.SharedTariff] {
-	if system.CurrentFormat(r) < item.Format {
-		return slices.Values(sharedTariffsFormat4(r, span.First, span.Month))
-	}
-	return item.SharedTariffs(r, span)
 }
