@@ -13,11 +13,11 @@ func TestDiagnoseFormats(t *testing.T) {
 		cluster, formatOfNode2 uint32
 		want                   []string
 	}{
-		{"upgraded", 10, 10, nil},
-		{"before the upgrade", 9, 9, nil},
-		{"not reported", 10, 0, nil},
-		{"rolled back too late", 10, 9, []string{"node2: its release supports only up to format 9, but the cluster is at format 10"}},
-		{"not served", 8, 10, []string{": the cluster is at format 8, at which this release serves only cluster administration and backups"}},
+		{"upgraded", 11, 11, nil},
+		{"before the upgrade", 10, 10, nil},
+		{"not reported", 11, 0, nil},
+		{"rolled back too late", 11, 10, []string{"node2: its release supports only up to format 10, but the cluster is at format 11"}},
+		{"not served", 9, 11, []string{": the cluster is at format 9, at which this release serves only cluster administration and backups"}},
 	} {
 		nodes := healthyNodes(time.Time{})
 		nodes[1].Supports = test.formatOfNode2
