@@ -29,8 +29,14 @@ func programAt(t *testing.T, now time.Time) string {
 // lastProgramAt is programAt for the program of the last release.
 func lastProgramAt(t *testing.T, now time.Time) string {
 	t.Helper()
-	source := sourceOf(t, lastRelease(t))
-	clocked := filepath.Join(buildOnce(t, "last-clocked", func(dir string) error {
+	return releasedProgramAt(t, lastRelease(t), now)
+}
+
+// releasedProgramAt is programAt for the program of any release. Only a recording builds one before the last.
+func releasedProgramAt(t *testing.T, release string, now time.Time) string {
+	t.Helper()
+	source := sourceOf(t, release)
+	clocked := filepath.Join(buildOnce(t, filepath.Base(release)+"-clocked", func(dir string) error {
 		_, err := testbed.BuildCheckout(source, dir)
 		return err
 	}), "acquired")

@@ -12,10 +12,6 @@ func corrected(session string, e exchange) string {
 	switch {
 	case e.command == checkDisabledUser && !strings.Contains(e.answer, "status 1\n"):
 		return strings.ReplaceAll(e.answer, "true", "false") + "status 1\n" + `{"error":{"kind":"denied"}}` + "\n"
-	case strings.HasPrefix(e.command, "acquired drive store put") && filepath.Base(session) == writeFile:
-		return longerDefaultGrace.Replace(e.answer)
-	case strings.HasPrefix(e.command, "acquired project payer set") && filepath.Base(session) == earlierFile:
-		return replacedPayerHasAnEnd.Replace(e.answer)
 	case hasPartialRefund(session) && inGoOn && (e.command == undoImport || e.command == rollUpLab):
 		return afterUndoneRefund(e.answer)
 	case release == "format3":
@@ -40,10 +36,6 @@ const (
 )
 
 var (
-	// From format 10, a store keeps deleted files for 31 days, so that every backup of the default 30 days finds them.
-	longerDefaultGrace = strings.NewReplacer(`"grace_seconds": 1209600`, `"grace_seconds": 2678400`)
-	// An upgrade step has given the replaced payer an end.
-	replacedPayerHasAnEnd = strings.NewReplacer(`"until": ""`, `"until": "2026-11-16T00:00:00Z"`)
 	// Format 3 did not count the 18.00 that the connector had reserved ahead as left, although its slurm balance did.
 	leftWithoutAllowance = strings.NewReplacer(
 		`"reserved": "21.75"`, `"reserved": "3.75"`, `"left": "1076.45"`, `"left": "1094.45"`, `"left": "1086.45"`, `"left": "1104.45"`)

@@ -189,7 +189,7 @@ func TestLastReleaseRefusesUpgradedData(t *testing.T) {
 	}
 }
 
-// wantRefusalToStart checks that the terminal's program exits on the first node, before it has started.
+// wantRefusalToStart checks that the terminal's program exits on the first node, before it has started, and says why.
 func (x terminal) wantRefusalToStart(t *testing.T) {
 	t.Helper()
 	node := x.node()
@@ -198,9 +198,12 @@ func (x terminal) wantRefusalToStart(t *testing.T) {
 	node.Start()
 	err := node.WaitEnd(time.Minute)
 	said := string(node.LogSince(logged))
-	t.Logf("the agent said: %s", said)
 	if err == nil || strings.Contains(said, "node started") {
-		t.Errorf("the agent has started, or exited with status 0: %v", err)
+		t.Errorf("the agent has started, or exited with status 0: %v: %s", err, said)
+	}
+	reason := fmt.Sprintf("the data has format %d, but this release supports only up to format %d", system.Format, formatOf(t, lastRelease(t)))
+	if !strings.Contains(said, reason) {
+		t.Errorf("the agent said %s, want %q in it", said, reason)
 	}
 }
 

@@ -17,7 +17,7 @@ const unservedMessage = "serves only cluster administration and backups"
 
 func TestOldFormatsAreOnlyAdministered(t *testing.T) {
 	programtest.Need(t, "curl")
-	for _, format := range []int{1, 8} {
+	for _, format := range []int{1, 9} {
 		x := open(t, releaseOf(t, format))
 		for _, command := range []string{"acl dump", "acl mkdir /data/refused", "ledger verify", "cluster doctor"} {
 			x.wantOutput(t, "acquired "+command+" 2>&1", unservedMessage)
@@ -55,7 +55,7 @@ func TestNewerCommandStaysOutOfTheLog(t *testing.T) {
 
 func TestDevAgentWaitsForTheUpgrade(t *testing.T) {
 	t.Parallel()
-	x := open(t, releaseOf(t, 8))
+	x := open(t, releaseOf(t, 9))
 	x.node().Stop()
 	agent := exec.CommandContext(t.Context(), x.program, "agent", "--dev", "--data", x.cluster.Dir)
 	agent.Env = append(os.Environ(), "ACQUIRED_HOME="+x.path("home"))

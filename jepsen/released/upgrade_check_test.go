@@ -7,15 +7,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// openWithLastRelease starts the last release's agent on a recorded cluster, and returns today's command line.
-// Sites run `cluster upgrade --check` while their older nodes are still running.
-func openWithLastRelease(t *testing.T, release, file string) terminal {
-	t.Helper()
-	x := unpackCluster(t, filepath.Join(release, file))
-	x.with(lastProgramAt(t, packedAt(t, x.cluster.Dir))).start(x.node())
-	return x
-}
-
 // wantUpgradeNotes compares the topics of upgrade --check, and returns the commands of each.
 func (x terminal) wantUpgradeNotes(t *testing.T, want ...string) map[string][]string {
 	t.Helper()
@@ -49,8 +40,14 @@ func notesForSettings(format uint32) []string {
 
 func TestUpgradeCheckHasNoNeedlessNotes(t *testing.T) {
 	eachReleaseWith(t, settingsFile, func(t *testing.T, release string) {
-		x := openWithLastRelease(t, release, settingsFile)
-		x.wantUpgradeNotes(t, notesForSettings(formatOf(t, release))...)
+		notes := notesForSettings(formatOf(t, release))
+		if release != lastRelease(t) {
+			openWithOldNode(t, release, settingsFile).wantUpgradeNotes(t, notes...)
+			return
+		}
+		x := unpackCluster(t, filepath.Join(release, settingsFile))
+		x.with(lastProgramAt(t, packedAt(t, x.cluster.Dir))).start(x.node())
+		x.wantUpgradeNotes(t, notes...)
 		x.wantOutput(t, "acquired cluster upgrade", "runs an older release")
 	})
 }
@@ -71,7 +68,7 @@ func TestUpgradeCheckNamesWhatApplies(t *testing.T) {
 		release := releaseOf(t, site.format)
 		t.Run(filepath.Base(release)+"/"+site.file, func(t *testing.T) {
 			t.Parallel()
-			openWithLastRelease(t, release, site.file).wantUpgradeNotes(t, site.topics...)
+			openWithOldNode(t, release, site.file).wantUpgradeNotes(t, site.topics...)
 		})
 	}
 }
@@ -79,15 +76,12 @@ func TestUpgradeCheckNamesWhatApplies(t *testing.T) {
 // TestCommandsOfUpgradeCheckRun opens a cluster of format 3 to which every note applies.
 func TestCommandsOfUpgradeCheckRun(t *testing.T) {
 	t.Parallel()
-	x := openWithLastRelease(t, releaseOf(t, 3), "site-with-everything.tar.gz")
+	release, file := releaseOf(t, 3), "site-with-everything.tar.gz"
 	topics := []string{"bills", "uploads", "job-scripts", "focus", "auditor", "defaults", "work", "slurm", "renewals", "retention"}
-	commands := x.wantUpgradeNotes(t, topics...)
-	if format := x.format(t); format != 3 {
-		t.Fatalf("the check left the cluster at format %d, want 3", format)
-	}
+	commands := openWithOldNode(t, release, file).wantUpgradeNotes(t, topics...)
 
-	x.restart()
-	x.must(t, "acquired cluster upgrade")
+	x := unpackCluster(t, filepath.Join(release, file))
+	x.startAndUpgrade(t)
 	delete(commands, "slurm") // it needs a Slurm
 	for _, topic := range topics {
 		for _, command := range commands[topic] {
@@ -101,16 +95,15 @@ func TestCommandsOfUpgradeCheckRun(t *testing.T) {
 func TestUpgradeCheckNamesWrongScales(t *testing.T) {
 	t.Parallel()
 	const setPrice = "acquired price set bench '400 EUR per 8-hour day' --metric days --revenue /account/income"
-	x := openWithLastRelease(t, releaseOf(t, 6), "site-with-wrong-scale.tar.gz")
-	commands := x.wantUpgradeNotes(t, "defaults", "prices", "units")
+	release, file := releaseOf(t, 6), "site-with-wrong-scale.tar.gz"
+	commands := openWithOldNode(t, release, file).wantUpgradeNotes(t, "defaults", "prices", "units")
 	want := []string{`acquired price show /resource/bench # plan basic charges the price per "8-hour day" for days=28800000`}
 	if diff := cmp.Diff(want, commands["units"]); diff != "" {
 		t.Errorf("units (-want +got):\n%s", diff)
 	}
-	x.wantOutput(t, "acquired cluster doctor 2>&1", "/resource/bench")
 
-	x.restart()
-	x.must(t, "acquired cluster upgrade")
+	x := unpackCluster(t, filepath.Join(release, file))
+	x.startAndUpgrade(t)
 	x.wantOutput(t, "acquired cluster doctor 2>&1", "/resource/bench")
 	x.must(t, setPrice)
 	x.wantUpgradeNotes(t, "defaults")

@@ -15,20 +15,17 @@ type upgradeStep struct {
 
 // upgradeSteps has a row for each breaking change that a recorded session meets.
 var upgradeSteps = []upgradeStep{
-	{"price set locker", "--per 1"},
 	{"worker run", "--no-isolation"},
-	// The next payer has this end, and may not cut this one short.
-	{"project payer set /project/comet --account /account/lab/a --resource /resource --start 2026-11-01", "--end 2026-11-15"},
 }
 
-// withUpgradeSteps returns a recorded command line as its user would write it for the terminal's program. A program
-// from before a step does not know its flag, and gets the line unchanged.
+// withUpgradeSteps returns a recorded command line as its user would write it for the terminal's program. The line
+// stays unchanged if it already has the flag, or if the program is from before the step.
 func (x terminal) withUpgradeSteps(t *testing.T, line string) string {
 	t.Helper()
 	line += " " // so that a command at the end matches too
 	for _, step := range upgradeSteps {
 		words := " " + step.command + " "
-		if strings.Contains(line, words) && x.knowsFlag(t, step) {
+		if strings.Contains(line, words) && !strings.Contains(line, " "+step.flag+" ") && x.knowsFlag(t, step) {
 			line = strings.ReplaceAll(line, words, words+step.flag+" ")
 		}
 	}

@@ -28,7 +28,7 @@ func run(ctx context.Context, name, contextFile, keyFile, principal string) erro
 		return err
 	}
 	parts := []func(ctx context.Context, name, contextFile string) error{
-		useProjects, useDrives, useFunds, useSales, useTransactions, usePermissions, useKeys,
+		useProjects, useDrives, useFunds, useSales, useTransactions, usePermissions, useKeys, usePrices,
 	}
 	for i, use := range parts {
 		partName := fmt.Sprintf("%s%c", name, 'a'+i)
