@@ -139,15 +139,15 @@ func eventually(ts *testscript.TestScript, neg bool, args []string) {
 	}, func() string { return fmt.Sprintf("%s: got %v, want it to succeed", args[0], err) })
 }
 
-// await polls until done, and fails with what why says when clitest.Patience ends.
+// await polls until done, and fails with what why says when clitest.Patience ends. It backs off, because most
+// checks start the program, and would otherwise take a core from the agents that they wait for.
 func await(ts *testscript.TestScript, done func() bool, why func() string) {
-	again := time.NewTicker(50 * time.Millisecond)
-	defer again.Stop()
+	const firstPause, longestPause = 100 * time.Millisecond, time.Second
 	limit := time.NewTimer(clitest.Patience)
 	defer limit.Stop()
-	for !done() {
+	for pause := firstPause; !done(); pause = min(2*pause, longestPause) {
 		select {
-		case <-again.C:
+		case <-time.After(pause):
 		case <-limit.C:
 			ts.Fatalf("%s", why())
 		}
