@@ -6,7 +6,6 @@ import (
 	"embed"
 	"encoding/hex"
 	"errors"
-	"html/template"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -57,7 +56,6 @@ var files embed.FS
 // site serves the pages.
 type site struct {
 	Config
-	pages map[string]*template.Template
 	style []byte
 	// styleName is the URL path of the style sheet. It includes a hash of the content, so browsers can cache it
 	// forever.
@@ -73,17 +71,8 @@ func New(config Config) (http.Handler, error) {
 		return nil, err
 	}
 	sum := sha256.Sum256(style)
-	s := &site{Config: config, pages: make(map[string]*template.Template), style: style, styleName: "/style-" + hex.EncodeToString(sum[:6]) + ".css"}
+	s := &site{Config: config, style: style, styleName: "/style-" + hex.EncodeToString(sum[:6]) + ".css"}
 	s.uploadBuffers = limit.NewBudget(maxUploadBuffers, maxUploadBuffersPerUser)
-	names, err := files.ReadDir("templates")
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range names {
-		if s.pages[name.Name()], err = template.New(name.Name()).Funcs(functions).ParseFS(files, "templates/layout.html", "templates/part_*.html", "templates/"+name.Name()); err != nil {
-			return nil, err
-		}
-	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+s.styleName, s.serveStyle)
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
@@ -345,7 +334,7 @@ func (v *visit) show(name, title, command string, data any) error {
 func (v *visit) showWithStatus(status int, name, title, command string, data any) error {
 	if v.unsent != nil {
 		var b strings.Builder
-		err := v.site.pages[name+".html"].ExecuteTemplate(&b, "main", content{Title: title, Me: v.Me, Data: data})
+		err := renderPage(&b, name, "main", content{Title: title, Me: v.Me, Data: data})
 		*v.unsent = renderedPage{title, b.String()}
 		return err
 	}
@@ -382,7 +371,7 @@ func (s *site) write(w http.ResponseWriter, status int, name string, c content) 
 	c.Style, c.Sample = s.styleName, s.Sample
 	c.Centre = brandingOf(s.centre())
 	var b strings.Builder
-	if err := s.pages[name+".html"].ExecuteTemplate(&b, "layout.html", c); err != nil {
+	if err := renderPage(&b, name, "layout.html", c); err != nil {
 		s.Log.Error("page", slog.String("name", name), slog.Any("error", err))
 		http.Error(w, "This page could not be rendered. See the node's log for details.", http.StatusInternalServerError)
 		return

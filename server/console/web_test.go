@@ -4,6 +4,7 @@ package console
 
 import (
 	"io/fs"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -34,6 +35,20 @@ func TestTemplatesNeedNoScript(t *testing.T) {
 			if !regexp.MustCompile(`type="hidden"`).Match(field) {
 				t.Errorf("%s: %s has no label", name, field)
 			}
+		}
+	}
+}
+
+// A node parses a template only when its page is first shown, so it would start with a broken one.
+func TestTemplatesParse(t *testing.T) {
+	t.Parallel()
+	names, err := fs.Glob(files, "templates/*.html")
+	if err != nil || len(names) == 0 {
+		t.Fatalf("the templates are %v, %v", names, err)
+	}
+	for _, name := range names {
+		if _, err := pageTemplate(strings.TrimSuffix(path.Base(name), ".html")); err != nil {
+			t.Error(err)
 		}
 	}
 }
