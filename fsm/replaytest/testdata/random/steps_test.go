@@ -1,6 +1,7 @@
 package random
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,7 +60,7 @@ func (c *centre) setPayer() {
 	}
 	if len(req.Accounts) > 0 {
 		req.Resources = []string{pick(c, "/resource", "/resource", "/resource", c.resource())}
-		req.Most = pick(c, "", "", c.amount(300))
+		req.Most = cmp.Or(sometimesSince(c, 10, "unlimited"), pick(c, "", "", c.amount(300)))
 	}
 	if c.format >= 4 {
 		req.StartUnixNanos = pick(c, 0, c.inDays(-40, -12, -3, 5))
@@ -197,7 +198,11 @@ func (c *centre) putPlan(resource string, from int64) {
 			}
 		}
 	}
-	try(c, billing.PutPlan, &pb.PutPlanRequest{Plan: plan, ReplaceUnused: sometimesSince(c, 6, true)})
+	req := &pb.PutPlanRequest{Plan: plan, ReplaceUnused: sometimesSince(c, 6, true)}
+	if from != 0 {
+		req.IfLastVersion = sometimesSince(c, 10, new(1+c.Uint32N(2)))
+	}
+	try(c, billing.PutPlan, req)
 }
 
 func (c *centre) changePlan() {
@@ -230,6 +235,9 @@ func (c *centre) newRecord(resource string) *pb.UsageRecord {
 	if resource == cloud {
 		record.Source = "meter"
 		measures = pick(c, "amount", "amount", "amount", "amount peak", "peak", "level", "level", "memory", "memory before")
+		if c.format >= 10 && c.oneIn(12) {
+			measures = pick(c, "amuont", "Peak amount", "levels", "amount note") // all but the last are misspelt
+		}
 	} else {
 		record.SlurmTask = sometimesSince(c, 5, slurmArray+"_"+strconv.Itoa(c.lastID))
 	}
