@@ -44,9 +44,9 @@ contents() {
 # recovered FOLDER is contents, after the files that were kept apart have been unpacked over the download.
 recovered() { unpack=yes contents "$1"; }
 
-# out_none FLAG... prints the upgrade step for a script that has neither --chdir nor --out. 0.9 does not know that value.
+# out_none FLAG... prints --out=none for a script that has neither --chdir nor --out.
 out_none() {
-	[[ " $* " =~ \ --(chdir|out)\  || $(acquired job submit --help) != *'none keeps no files'* ]] || echo --out=none
+	[[ " $* " =~ \ --(chdir|out)\  ]] || echo --out=none
 }
 
 # submit FLAG... submits the script on standard input as the member, and sets job. The warnings go to submit.err.
@@ -128,8 +128,7 @@ ACQUIRED_FILES_FOLDER=$WORK/files start_cluster
 	put model.ckpt epoch3
 } >"$WORK/setup.log" 2>&1 || { cat "$WORK/setup.log" && exit 1; }
 # With the long lease, a busy machine does not make a job run twice.
-# shellcheck disable=SC2046
-background worker "$PROGRAM" --context "$WORK/worker.context" worker run batch $(upgrade_step --no-isolation worker run) --cores 20 --no-limits --lease 10m --scratch "$WORK/scratch"
+background worker "$PROGRAM" --context "$WORK/worker.context" worker run batch --no-isolation --cores 20 --no-limits --lease 10m --scratch "$WORK/scratch"
 
 ## What a job can cost
 
@@ -595,8 +594,7 @@ denied_leaver_stores_nothing() {
 	meanwhile remove_member_and_deny_write
 	eventually has_settled
 	want "$(get run/doses.txt)" approved
-	# shellcheck disable=SC2046
-	as pi job cancel "$job" $(upgrade_step --discard-results job cancel)
+	as pi job cancel "$job" --discard-results
 	eventually has_ended
 	want "$(get run/doses.txt); $(money)" 'approved; 2.00 used, 0.00 reserved'
 }

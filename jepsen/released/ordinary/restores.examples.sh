@@ -5,8 +5,7 @@
 
 save() { acquired cluster snapshot save "$1"; }
 restore() { acquired cluster snapshot restore "$1" --yes; }
-# shellcheck disable=SC2046
-restore_access() { acquired cluster snapshot restore "$1" --yes $(upgrade_step --revive-access cluster snapshot restore); }
+restore_access() { acquired cluster snapshot restore "$1" --yes --revive-access; }
 
 # Each example has one file, which is named after it.
 upload() { echo "$1" | acquired drive put - "/drive/lab/data/$EXAMPLE"; }

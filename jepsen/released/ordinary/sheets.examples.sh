@@ -202,8 +202,7 @@ END
 
 # The last booking happens to be the sum of the others: 1 + 2 + 3 hours.
 last_sample_is_total_rna() {
-	# shellcheck disable=SC2046
-	hours_cost 360.00 'Lab,Date,Hours,Sample\nlab,YYYY-03-02,1,mRNA\nlab,YYYY-03-03,2,DNA\nlab,YYYY-03-04,3,Total RNA' $(upgrade_step --no-totals usage import)
+	hours_cost 360.00 'Lab,Date,Hours,Sample\nlab,YYYY-03-02,1,mRNA\nlab,YYYY-03-03,2,DNA\nlab,YYYY-03-04,3,Total RNA' --no-totals
 }
 example last_sample_is_total_rna
 
@@ -269,8 +268,7 @@ END
 
 # Summa makes vinyl cutters. Only the help adds up: 4 hours, and 30 minutes.
 last_machine_is_a_summa() {
-	# shellcheck disable=SC2046
-	hours_and_help_cost 300.00 'lab,YYYY-03-02,1.5,0,Laser\nlab,YYYY-03-03,2,15,Lathe\nlab,YYYY-03-04,0.5,15,Summa' $(upgrade_step --no-totals usage import)
+	hours_and_help_cost 300.00 'lab,YYYY-03-02,1.5,0,Laser\nlab,YYYY-03-03,2,15,Lathe\nlab,YYYY-03-04,0.5,15,Summa' --no-totals
 }
 example last_machine_is_a_summa
 

@@ -20,8 +20,7 @@ start_cluster 1
 	acquired queue create /queue/batch --max-time 168h
 } >/dev/null
 # With the long lease, a busy machine does not cost a job its only try.
-# shellcheck disable=SC2046
-background worker "$PROGRAM" worker run /queue/batch $(upgrade_step --no-isolation worker run) --cores 64 --memory 256G --gpus 2 --no-limits --lease 10m
+background worker "$PROGRAM" worker run /queue/batch --no-isolation --cores 64 --memory 256G --gpus 2 --no-limits --lease 10m
 
 # Prices
 
