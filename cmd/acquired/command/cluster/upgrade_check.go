@@ -143,7 +143,7 @@ func (u checkedUpgrade) Table(w io.Writer) {
 	}
 	if u.Format < system.OldestServedFormat {
 		fmt.Fprintln(w, "\nThis upgrade needs a short outage: a node of this release refuses users until the format is raised.")
-		fmt.Fprintln(w, "Restart all nodes together, or upgrade to the last release first. See docs/operate/upgrade.md.")
+		fmt.Fprintln(w, "Restart all nodes together, or upgrade through the releases in between. See docs/operate/upgrade.md.")
 	}
 	u.printNotes(w, beforeUpgrade)
 	if !isUpgraded {

@@ -140,7 +140,7 @@ func createAccessKeyCommand(g *cli.Globals) *cobra.Command {
 		project := cmd.Flags().Lookup("project")
 		expandName(project, "/project")
 		if project.Changed && !service.Changed && !cmd.Flags().Changed("under") {
-			return cmd.Flags().Set("under", project.Value.String()) // a cluster of format 9 does not add this limit itself
+			return cmd.Flags().Set("under", project.Value.String()) // the output must name the limit, and a node of 0.9 does not add it
 		}
 		return nil
 	})
