@@ -10,11 +10,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"acquired/cmd/acquired/clitest"
+	"acquired/jepsen/programtest"
 )
 
 // world is a folder outside of the checkout, with programs and a node.
@@ -108,16 +108,15 @@ func newWorld(t *testing.T) *world {
 	write("files/open.txt", []byte("hello"))
 	write("files/closed.txt", []byte("secret"))
 	bin := filepath.Join(w.folder, "bin") + string(filepath.Separator)
-	for in, what := range map[string]string{filepath.Join(w.folder, "programs"): "./...", checkout: "./cmd/acquired"} {
-		build := exec.CommandContext(t.Context(), "go", "build", "-o", bin, what)
-		build.Dir, build.Env = in, os.Environ()
-		if in != checkout {
-			build.Args = slices.Insert(build.Args, 2, "-mod=mod") // GOFLAGS stays as it is, or all is compiled twice
-			build.Env = append(build.Env, "GOPROXY=off", "GOWORK=off")
-		}
-		if output, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("build %s in %s: %v\n%s", what, in, err, output)
-		}
+	// GOFLAGS stays as it is, or all is compiled twice.
+	build := exec.CommandContext(t.Context(), "go", "build", "-mod=mod", "-o", bin, "./...")
+	build.Dir = filepath.Join(w.folder, "programs")
+	build.Env = append(os.Environ(), "GOPROXY=off", "GOWORK=off")
+	if output, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build the examples: %v\n%s", err, output)
+	}
+	if err := programtest.Build(filepath.Join(bin, "acquired")); err != nil {
+		t.Fatal(err)
 	}
 	line(t, w.start("acquired", "agent", "--dev", "--base-port", fmt.Sprint(clitest.FreePorts(t, 1))))
 	return w

@@ -16,6 +16,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"acquired/cmd/acquired/clitest"
+	"acquired/jepsen/programtest"
 )
 
 var update = flag.Bool("update", false, "rewrite the expected output in testdata")
@@ -38,8 +39,8 @@ func TestMain(m *testing.M) {
 
 // buildProgram builds without the race detector, which makes each of the thousand commands four
 // times slower. The packages of the program run their own tests with it.
-var buildProgram = sync.OnceValues(func() ([]byte, error) {
-	return exec.Command("go", "build", "-buildvcs=false", "-o", programDir, ".").CombinedOutput()
+var buildProgram = sync.OnceValue(func() error {
+	return programtest.Build(filepath.Join(programDir, "acquired"))
 })
 
 // needProgram puts the program into PATH. With -short it skips the test instead.
@@ -48,8 +49,8 @@ func needProgram(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds and runs the program")
 	}
-	if output, err := buildProgram(); err != nil {
-		t.Fatalf("build the program: %v: %s", err, output)
+	if err := buildProgram(); err != nil {
+		t.Fatalf("build the program: %v", err)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"acquired/jepsen/programtest"
 )
 
 // Main runs the tests of a package, and removes the program that was built for
@@ -53,11 +55,7 @@ var build = sync.OnceValues(func() (binary string, err error) {
 		return "", err
 	}
 	binary = filepath.Join(builtIn, "acquired")
-	output, err := exec.Command("go", "build", "-o", binary, "acquired/cmd/acquired").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("build: %w: %s", err, output)
-	}
-	return binary, nil
+	return binary, programtest.Build(binary)
 })
 
 // programFolders hold the sources of the program and of the runner.

@@ -1,5 +1,5 @@
-// Package programtest finds the outside programs that tests run. A test skips if its program is missing,
-// but fails if ACQUIRED_NEED_PROGRAMS is set, as it is in CI.
+// Package programtest builds acquired for tests, and finds the outside programs that they run. A test skips
+// if its program is missing, but fails if ACQUIRED_NEED_PROGRAMS is set, as it is in CI.
 package programtest
 
 import (

@@ -12,6 +12,7 @@ import (
 
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/internal/testbed"
+	"acquired/jepsen/programtest"
 )
 
 // programAt returns the path of today's program, named acquired, with a clock that shows the given
@@ -19,11 +20,7 @@ import (
 func programAt(t *testing.T, now time.Time) string {
 	t.Helper()
 	cluster.Binary(t) // makes the test cache depend on the program's sources
-	clocked := filepath.Join(buildOnce(t, "clocked", func(dir string) error {
-		_, err := testbed.Build(dir, "")
-		return err
-	}), "acquired")
-	return withClock(t, clocked, now)
+	return withClock(t, buildWithClock(t, "today", "."), now)
 }
 
 // lastProgramAt is programAt for the program of the last release.
@@ -35,12 +32,20 @@ func lastProgramAt(t *testing.T, now time.Time) string {
 // releasedProgramAt is programAt for the program of any release. Only a recording builds one before the last.
 func releasedProgramAt(t *testing.T, release string, now time.Time) string {
 	t.Helper()
-	source := sourceOf(t, release)
-	clocked := filepath.Join(buildOnce(t, filepath.Base(release)+"-clocked", func(dir string) error {
-		_, err := testbed.BuildCheckout(source, dir)
-		return err
-	}), "acquired")
-	return withClock(t, clocked, now)
+	return withClock(t, buildWithClock(t, filepath.Base(release), sourceOf(t, release)), now)
+}
+
+// buildWithClock returns the path of a checkout's program with a movable clock, which it builds once for each name.
+func buildWithClock(t *testing.T, name, checkout string) string {
+	t.Helper()
+	dir := buildOnce(t, name+"-clocked", func(dir string) error {
+		linked, err := testbed.BuildCheckout(checkout, t.TempDir())
+		if err != nil {
+			return err
+		}
+		return programtest.Copy(linked, filepath.Join(dir, "acquired"))
+	})
+	return filepath.Join(dir, "acquired")
 }
 
 // withClock returns a script that runs a program of testbed.Build with its clock set to now.
