@@ -37,8 +37,9 @@ func TestFailuresAreJSON(t *testing.T) {
 	for _, cmd := range commands {
 		args := slices.Concat(strings.Fields(cmd.CommandPath())[1:], []string{"--output=json"}, wordsFor(cmd))
 		running.Go(func() {
+			needed := func(g *cli.Globals) []*cobra.Command { return nounsFor(g, args) }
 			var out, errOut bytes.Buffer
-			status := cli.Run(t.Context(), nouns, args, strings.NewReader(""), &out, &errOut)
+			status := cli.Run(t.Context(), needed, args, strings.NewReader(""), &out, &errOut)
 			var failure struct {
 				Error struct{ Kind, Message string }
 			}
