@@ -198,6 +198,9 @@ func TestAGrantStaysRevocable(t *testing.T) {
 }
 
 func TestAPersonWithManyGrantsCanBeRemoved(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	m := starterLike(t)
 	head := m.Principal("/user/head")
@@ -532,6 +535,9 @@ func TestAReplacedClauseKeepsItsMark(t *testing.T) {
 }
 
 func TestAQuickPreviewGivesUp(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	m := starterLike(t)
 	var changes []*pb.Change

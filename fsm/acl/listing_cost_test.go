@@ -229,6 +229,9 @@ func TestIndexFindsNewFiles(t *testing.T) {
 
 // The index that repeated listings build must not outlive a change of the tree, or the start or expiry of a rule.
 func TestRepeatedWhatCanAgreesWithTheReference(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	seed := firstSeed(t)
 	for i := range uint64(12) {
 		t.Run(fmt.Sprintf("ACQUIRED_SEED=%d", seed+i), func(t *testing.T) {

@@ -257,6 +257,9 @@ func TestSelectorKeepsTheJobsOfARemovedSubproject(t *testing.T) {
 }
 
 func TestALargeArrayIsRefundedInSteps(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	e := slurmInLateMarch(t, 5)
 	var tasks []*pb.UsageRecord

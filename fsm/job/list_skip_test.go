@@ -70,6 +70,9 @@ func withStatus(list *pb.JobsRequest, state, outcome string) *pb.JobsRequest {
 }
 
 func TestTheWorkOfAFilteredListDoesNotGrowWithOtherJobs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	for _, format := range []uint32{system.Format, 9} {
 		c := newListCentre(t, format)

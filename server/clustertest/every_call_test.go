@@ -38,6 +38,9 @@ func (c *caller) sent(ctx context.Context, name string, b []byte) error {
 // TestEveryCallIsGuarded: each call of the .proto goes through the same guards, whether a
 // definition or a method answers it, and writes alone go to the leader.
 func TestEveryCallIsGuarded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var logs hostileLogs

@@ -184,6 +184,9 @@ func TestLongListsOfNames(t *testing.T) {
 // TestListsPassOverWhatIsHidden: names below a directory below which the caller may View
 // or Read nothing do not count, however many there are.
 func TestListsPassOverWhatIsHidden(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	m := newBooks(t)
 	for _, at := range []string{"/account/hidden/x", "/account/shy/x", "/account/unread/x", "/account/z"} {

@@ -28,6 +28,9 @@ func placeMany(m *fsmtest.Machine, n int, of *pb.PlaceHold) {
 
 // TestPrecedenceOfOpenHolds: what there is not comes before what there is too much of.
 func TestPrecedenceOfOpenHolds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	m := newBooks(unchecked{t}) // what is applied is much
 	open(m, "/account/low", "USD", "", "5")

@@ -95,6 +95,9 @@ func beginTransfer(e *estate) (*pb.Transfer, *fsmtest.Client) {
 }
 
 func TestPrecedenceOfTransfers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	wantPrecedence(t, beginTransfer, sendStep(transferring), append([]obstacle[*pb.Transfer]{malformed, idUsed, notOnes}, ofAccounts...))
 	// A list of transfers asks what the caller may before it looks at ids.
@@ -162,6 +165,9 @@ func TestPrecedenceOfCaptures(t *testing.T) {
 }
 
 func TestPrecedenceOfCashing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	begin := func(e *estate) (*pb.CashCheque, *fsmtest.Client) {
 		c := e.write().cash().GetCashCheque()

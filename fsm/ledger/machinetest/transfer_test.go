@@ -227,6 +227,9 @@ func TestTransferIDs(t *testing.T) {
 
 // TestTheLongestList: and no transfer more.
 func TestTheLongestList(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	m := newBooks(t)
 	list := make([]*pb.Transfer, ledger.MaxTransfers)
