@@ -32,3 +32,17 @@ func hasTest(t *testing.T, catcher test) bool {
 		return err == nil && strings.Contains(string(source), "func "+catcher.name+"(")
 	})
 }
+
+// TestCatchersAreInTheFirstTier keeps the tests that are known to catch a fault out of the list of slow tests.
+func TestCatchersAreInTheFirstTier(t *testing.T) {
+	list, err := os.ReadFile(filepath.Join(root, ".ci", "slow-tests"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	slowTests := strings.Split(string(list), "\n")
+	for _, m := range mutants {
+		if catcher, ok := m.catcher.(test); ok && slices.Contains(slowTests, catcher.pkg+" "+catcher.name) {
+			t.Errorf("mutant %s: make check must run %s, but .ci/slow-tests lists it", m.name, catcher.name)
+		}
+	}
+}

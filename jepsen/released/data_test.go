@@ -14,6 +14,10 @@ func TestDataOpens(t *testing.T) {
 	eachOpenedRelease(t, func(t *testing.T, release string, x terminal) {
 		x.play(t, filepath.Join(release, contextFile), false)
 		x.playReads(t, release)
+		if isOnlyOpened(t, release) {
+			x.verify(t)
+			return
+		}
 		x.play(t, filepath.Join(release, goOnFile), false)
 		x.restart()
 		x.verify(t)
@@ -27,6 +31,10 @@ func TestSnapshotIsRestored(t *testing.T) {
 		x.must(t, "acquired ledger transfer /account/bank /account/centre 1.00 --id not-in-the-backup")
 		x.must(t, "acquired cluster snapshot restore backup.tar --yes")
 		x.restored = true
+		if isOnlyOpened(t, release) {
+			x.verify(t)
+			return
+		}
 		for _, id := range []string{"node2", "node3"} {
 			x.must(t, fmt.Sprintf("acquired cluster join %s --files . --base-port %d", id, cluster.FreePorts(t, 5)))
 			x.start(x.cluster.Add(id))

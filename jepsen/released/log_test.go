@@ -74,7 +74,9 @@ func TestLogTailGivesHash(t *testing.T) {
 // TestKilledDataOpens starts today's agent on the data that a release left after SIGKILL.
 func TestKilledDataOpens(t *testing.T) {
 	eachReleaseWith(t, killedDataFile, func(t *testing.T, release string) {
-		skipOldReleaseInFirstTier(t, release) // TestLogTailGivesHash opens the same data
+		if isOnlyOpened(t, release) {
+			t.Skip("TestLogTailGivesHash opens the same data, and make check-full runs this")
+		}
 		dir := unpackFile(t, filepath.Join(release, killedDataFile))
 		x := terminalAt(t, dir, shortlyAfter(t, filepath.Join(dir, hashFile)))
 		x.start(x.node())

@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -21,9 +20,6 @@ var (
 )
 
 const familySuffix = ".examples.sh"
-
-// fullTierFamilies take minutes, so make check leaves them to make check-full.
-var fullTierFamilies = []string{"slurm", "operations", "sales"}
 
 // testedBuild is a program on which the examples run.
 type testedBuild struct {
@@ -56,16 +52,8 @@ func TestOrdinary(t *testing.T) {
 		testFamilies(t, table, build)
 	})
 	t.Run(last, func(t *testing.T) {
-		skipInFirstTier(t)
 		testFamilies(t, table, testedBuild{program: lastProgram(t), source: sourceOf(t, lastRelease(t)), column: last})
 	})
-}
-
-func skipInFirstTier(t *testing.T) {
-	t.Helper()
-	if os.Getenv("ACQUIRED_TIER") == "check" {
-		t.Skip("make check-full runs this")
-	}
 }
 
 // testFamilies runs every family that has a script or a section of the table, so that neither can go missing.
@@ -79,9 +67,6 @@ func testFamilies(t *testing.T, table *outcomeTable, build testedBuild) {
 	}
 	for _, family := range table.familyNames() {
 		t.Run(family, func(t *testing.T) {
-			if slices.Contains(fullTierFamilies, family) {
-				skipInFirstTier(t)
-			}
 			t.Parallel()
 			testFamily(t, family, table.families[family], build)
 		})
