@@ -15,7 +15,7 @@ import (
 	"acquired/jepsen/programtest"
 )
 
-// These tests of the Ansible role need no machines, so CI runs them.
+// These tests of the Ansible role need no machines, so make check-slow-tests runs them.
 
 const ansibleDir = "../../cmd/acquired/packaging/ansible"
 

@@ -39,9 +39,9 @@ func TestCatchersAreInTheFirstTier(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	slowTests := strings.Split(string(list), "\n")
+	slowTests := strings.Fields(string(list)) // their names are unique in the repository
 	for _, m := range mutants {
-		if catcher, ok := m.catcher.(test); ok && slices.Contains(slowTests, catcher.pkg+" "+catcher.name) {
+		if catcher, ok := m.catcher.(test); ok && slices.Contains(slowTests, catcher.name) {
 			t.Errorf("mutant %s: make check must run %s, but .ci/slow-tests lists it", m.name, catcher.name)
 		}
 	}

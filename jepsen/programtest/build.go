@@ -15,7 +15,7 @@ func Build(path string) error {
 	return run("go", "run", "-exec", "sh -c '"+copyScript+"'", "acquired/cmd/acquired", path)
 }
 
-// Copy copies a program that was linked in another way, so that it starts as fast as that of Build.
+// Copy copies a program that was linked in another way, so that it starts as fast as one from Build.
 func Copy(from, to string) error {
 	return run("sh", "-c", copyScript, from, to)
 }

@@ -76,7 +76,7 @@ func TestOnlyTheChangelogExcusesARegression(t *testing.T) {
 	}
 }
 
-// TestOutcomesTable checks the table itself, so it also covers the families that make check does not run.
+// TestOutcomesTable checks the table itself, without running the examples.
 func TestOutcomesTable(t *testing.T) {
 	t.Parallel()
 	table := readOutcomes(t)
