@@ -20,7 +20,8 @@ import (
 var releasedTable string
 
 var releasedIn = func() map[string]uint32 {
-	formats := make(map[string]uint32)
+	// A map that grows allocates twice as much, and every run of the program pays for this one.
+	formats := make(map[string]uint32, strings.Count(releasedTable, "\n"))
 	for line := range strings.Lines(releasedTable) {
 		number, name, _ := strings.Cut(strings.TrimSpace(line), " ")
 		format, err := strconv.ParseUint(number, 10, 32)

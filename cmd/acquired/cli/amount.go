@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -113,8 +112,8 @@ func (g *Globals) resolveAmounts(cmd *cobra.Command, args []string) error {
 }
 
 var (
-	decoratedNumber = regexp.MustCompile(`^\d[\d.]*[^\d.]`)
-	groupedByPoints = regexp.MustCompile(`^[1-9]\d{0,2}(\.\d{3})+$`)
+	decoratedNumber = argtype.LazyRegexp(`^\d[\d.]*[^\d.]`)
+	groupedByPoints = argtype.LazyRegexp(`^[1-9]\d{0,2}(\.\d{3})+$`)
 )
 
 // hintAmount adds a hint on number syntax when a command is rejected and one of its amounts is not a plain number.
@@ -123,7 +122,7 @@ func hintAmount(cmd *cobra.Command, args []string, err error) error {
 		return err
 	}
 	amounts := amountsOf(cmd, args)
-	if slices.ContainsFunc(amounts, groupedByPoints.MatchString) {
+	if slices.ContainsFunc(amounts, groupedByPoints().MatchString) {
 		return WithHint(err, "a point is read as a decimal point: write thousands without a separator, such as 250000")
 	}
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
@@ -131,7 +130,7 @@ func hintAmount(cmd *cobra.Command, args []string, err error) error {
 			amounts = append(amounts, flag.Value.String())
 		}
 	})
-	if slices.ContainsFunc(amounts, decoratedNumber.MatchString) {
+	if slices.ContainsFunc(amounts, decoratedNumber().MatchString) {
 		return WithHint(err, "write a plain number such as 1500 or 1.5, without a comma or a unit")
 	}
 	return err

@@ -3,33 +3,34 @@ package cli
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"acquired/cmd/acquired/cli/argtype"
 )
 
 var errDuration = errors.New("expected a duration of at most 292 years, such as 90s, 1h30m, 2d, 1d12h, 01:30:00 or 1-00:00:00")
 
 var (
 	// daysForm matches whole days, optionally followed by smaller units.
-	daysForm = regexp.MustCompile(`^(\d+)d([\d.].*)?$`)
+	daysForm = argtype.LazyRegexp(`^(\d+)d([\d.].*)?$`)
 	// These are Slurm's two unambiguous forms. Its "30" and "1:30" are rejected, because their units are easily
 	// misread.
-	clockForm    = regexp.MustCompile(`^(\d+):([0-5]?\d):([0-5]?\d)$`)
-	dayClockForm = regexp.MustCompile(`^(\d+)-([01]?\d|2[0-3])(?::([0-5]?\d))?(?::([0-5]?\d))?$`)
+	clockForm    = argtype.LazyRegexp(`^(\d+):([0-5]?\d):([0-5]?\d)$`)
+	dayClockForm = argtype.LazyRegexp(`^(\d+)-([01]?\d|2[0-3])(?::([0-5]?\d))?(?::([0-5]?\d))?$`)
 )
 
 // parseDuration parses the durations of all flags: what time.ParseDuration accepts, days ("2d",
 // "1d12h"), hours:minutes:seconds, and days-hours[:minutes[:seconds]].
 func parseDuration(s string) (time.Duration, error) {
 	days, rest := "0", s
-	if m := daysForm.FindStringSubmatch(s); m != nil {
+	if m := daysForm().FindStringSubmatch(s); m != nil {
 		days, rest = m[1], cmp.Or(m[2], "0")
-	} else if m := clockForm.FindStringSubmatch(s); m != nil {
+	} else if m := clockForm().FindStringSubmatch(s); m != nil {
 		rest = m[1] + "h" + m[2] + "m" + m[3] + "s"
-	} else if m := dayClockForm.FindStringSubmatch(s); m != nil {
+	} else if m := dayClockForm().FindStringSubmatch(s); m != nil {
 		days, rest = m[1], m[2]+"h0"+m[3]+"m0"+m[4]+"s"
 	}
 	// Go has no unit for days, so parse them as hours and multiply by 24 after checking for overflow.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -12,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"acquired/cmd/acquired/cli/argtype"
 	"acquired/cmd/acquired/cli/help"
 )
 
@@ -28,7 +28,7 @@ var flagGuesses = []struct{ command, flags, advice string }{
 }
 
 // clauseEnd matches the end of the first clause of a flag's help, which says what the flag is for.
-var clauseEnd = regexp.MustCompile(`; |\. |: \d| \(default|\n`)
+var clauseEnd = argtype.LazyRegexp(`; |\. |: \d| \(default|\n`)
 
 // maxSynopses is the most suggestions whose usage is printed.
 const maxSynopses = 2
@@ -110,7 +110,7 @@ func printFlags(w io.Writer, cmd *cobra.Command) {
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 		if !flag.Hidden {
 			_, usage := pflag.UnquoteUsage(flag)
-			fmt.Fprintf(table, "  --%s\t%s\n", flag.Name, clauseEnd.Split(usage, 2)[0])
+			fmt.Fprintf(table, "  --%s\t%s\n", flag.Name, clauseEnd().Split(usage, 2)[0])
 		}
 	})
 	_ = table.Flush()

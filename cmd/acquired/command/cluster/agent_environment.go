@@ -6,13 +6,13 @@ import (
 	"log/slog"
 	"os"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"acquired/client/contextfile"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/cli/argtype"
 )
 
 // configVariable names the agent.yaml of a node that is started without --config.
@@ -60,7 +60,7 @@ func loadAgentConfig(path string) (AgentConfig, error) {
 }
 
 // keyMaterial matches the content of a key file: PEM, or 32 bytes in hexadecimal or base64.
-var keyMaterial = regexp.MustCompile(`-----BEGIN |^\s*([[:xdigit:]]{64}|[A-Za-z0-9+/]{43}=)(\s|$)`)
+var keyMaterial = argtype.LazyRegexp(`-----BEGIN |^\s*([[:xdigit:]]{64}|[A-Za-z0-9+/]{43}=)(\s|$)`)
 
 // override replaces settings with the values of environment variables. An empty variable is ignored.
 func (c *AgentConfig) override(getenv func(string) string) error {
@@ -71,7 +71,7 @@ func (c *AgentConfig) override(getenv func(string) string) error {
 			continue
 		}
 		// Otherwise the error about a missing file would put the key in the log.
-		if strings.HasSuffix(name, "_KEY") && keyMaterial.MatchString(text) {
+		if strings.HasSuffix(name, "_KEY") && keyMaterial().MatchString(text) {
 			return cli.Usage("%s must be the name of a file, not the key itself", name)
 		}
 		if err := s.parse(text); err != nil {
@@ -116,12 +116,12 @@ var clientVariables = []string{
 }
 
 // serviceLink matches the variables that Kubernetes sets for each service, and captures the service's name.
-var serviceLink = regexp.MustCompile(`^(.+?)_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(_\d+_.+)?)$`)
+var serviceLink = argtype.LazyRegexp(`^(.+?)_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(_\d+_.+)?)$`)
 
 // isServiceLink reports whether Kubernetes has set a variable. It requires the service's host, so that a mistake such
 // as ACQUIRED_HTTP_PORT is still noticed.
 func isServiceLink(name string) bool {
-	match := serviceLink.FindStringSubmatch(name)
+	match := serviceLink().FindStringSubmatch(name)
 	return match != nil && os.Getenv(match[1]+"_SERVICE_HOST") != ""
 }
 

@@ -11,7 +11,7 @@ func TestEverySettingHasAVariableOfItsOwn(t *testing.T) {
 	taken := append([]string{configVariable}, clientVariables...)
 	for i, s := range new(AgentConfig).settings() {
 		name := variableOf(s.key)
-		if slices.Contains(taken, name) || serviceLink.MatchString(name) {
+		if slices.Contains(taken, name) || serviceLink().MatchString(name) {
 			t.Errorf("%s, the variable of %s, already has another meaning", name, s.key)
 		}
 		taken = append(taken, name)
