@@ -91,7 +91,7 @@ var _ = facts.Watch(memberships, func(_ kv.Reader, m *membership, s *facts.Set) 
 var _ = facts.Watch(invitations, func(_ kv.Reader, inv *invitation, s *facts.Set) {
 	o := s.Add(facts.At(inv.project), "invitation", inv.id.String()).SeenBy(facts.Admins)
 	o.Text("address", inv.address).Time("expires", inv.expires).Time("member_until", inv.end)
-}).Omit(facts.InLine, "byOperator", "inviter", "createdAccount", "created")
+}).Omit(facts.InLine, "byOperator", "inviter", "createdAccount", "created", "undated")
 
 var _ = facts.Watch(fieldSets, func(_ kv.Reader, set *fieldSet, s *facts.Set) {
 	for _, def := range set.all {

@@ -55,18 +55,28 @@ type invitation struct {
 	createdAccount bool
 	// created is a log time, or 0 below identity.StandingFormat.
 	created int64
+	// undated is set if nobody asked for an end date, so that end is at most the inviter's own. Such an invitation
+	// does not move the end of an existing membership.
+	undated bool
 }
+
+// keepEndFormat is the first format in which an invitation without a date removes no last day.
+const keepEndFormat = 11
 
 func (inv *invitation) fields(f kv.Fields) kv.Fields {
 	f = f.With(inv.id.Fields).Path(&inv.project).Text(&inv.address).With(inv.inviter.Fields).Bool(&inv.byOperator).Int(&inv.expires, &inv.end)
-	if f.End(!inv.createdAccount && inv.created == 0) {
+	if f.End(!inv.createdAccount && inv.created == 0 && !inv.undated) {
 		return f
 	}
 	f = f.Bool(&inv.createdAccount)
-	if f.End(inv.created == 0) {
+	if f.End(inv.created == 0 && !inv.undated) {
 		return f
 	}
-	return f.Int(&inv.created)
+	f = f.Int(&inv.created)
+	if f.End(!inv.undated) {
+		return f
+	}
+	return f.Bool(&inv.undated)
 }
 
 // addressKey ignores the letter case of the address, as mail systems do.
@@ -111,14 +121,12 @@ func (inv invitation) isSuspended(r kv.Reader, now int64) bool {
 }
 
 // invite creates an invitation and mails it. It replaces any earlier one to the same address. If the caller
-// also sent that one, the code stays the same, and is mailed again at most once a day.
-func (p *project) invite(tx *command.Tx, address string, end int64) invitation {
+// also sent that one, the code stays the same, and is mailed again at most once a day. isDated says whether the
+// caller asked for end. If not, the earlier invitation's end stays.
+func (p *project) invite(tx *command.Tx, address string, end int64, isDated bool) invitation {
 	next := invitation{
 		id: tx.NewID(), project: p.path, address: address, inviter: tree.RefTo(tx, tx.Caller.Principal), byOperator: tx.Caller.Operator,
-		expires: tx.Time + invitationLifetime, end: end,
-	}
-	if end != 0 {
-		next.expires = min(next.expires, end)
+		expires: tx.Time + invitationLifetime, end: end, undated: !isDated && tx.Format >= keepEndFormat,
 	}
 	if tx.Format >= identity.StandingFormat {
 		next.created = tx.Time
@@ -128,6 +136,12 @@ func (p *project) invite(tx *command.Tx, address string, end int64) invitation {
 		if earlier.inviter == next.inviter && !acl.Barred(tx, earlier.inviter, earlier.created) {
 			next.id = earlier.id
 		}
+		if next.undated && earlier.end > tx.Time {
+			next.keepEndOf(earlier)
+		}
+	}
+	if next.end != 0 {
+		next.expires = min(next.expires, next.end)
 	}
 	invitations.Put(tx.Tx, next)
 	expiries.Put(tx.Tx, next.expiry())
@@ -142,6 +156,20 @@ func (p *project) invite(tx *command.Tx, address string, end int64) invitation {
 		},
 	})
 	return next
+}
+
+// keepEndOf gives an invitation without a date the end of the one that it replaces, but never more than its own inviter
+// may grant.
+func (inv *invitation) keepEndOf(earlier invitation) {
+	inv.undated = earlier.undated
+	if outlasts(inv.end, earlier.end) {
+		inv.end = earlier.end
+	}
+}
+
+// keepsMembersEnd reports whether accepting the invitation leaves an existing member's end date alone.
+func (inv invitation) keepsMembersEnd(tx *command.Tx) bool {
+	return tx.Format >= keepEndFormat && (inv.undated || inv.end == 0)
 }
 
 // checkInvitationRoom enforces maxInvitations. Call it after storing the new invitations.
@@ -278,7 +306,7 @@ func (inv invitation) grant(tx *command.Tx, principal path.Path) error {
 			return err
 		}
 		projects.Put(tx.Tx, proj)
-	case !outlasts(end, m.end) || m.isLeader(tx):
+	case inv.keepsMembersEnd(tx) || !outlasts(end, m.end) || m.isLeader(tx):
 		return nil
 	}
 	m.end, m.inviter, m.through = end, inv.inviter, ""

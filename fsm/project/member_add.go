@@ -92,7 +92,7 @@ func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersRespon
 			return nil, err
 		}
 		if entry.Address != "" {
-			invited = append(invited, proj.invite(tx, entry.Address, end))
+			invited = append(invited, proj.invite(tx, entry.Address, end, entry.EndUnixNanos != 0))
 			res.Invited++
 			continue
 		}

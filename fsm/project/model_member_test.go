@@ -22,7 +22,7 @@ import (
 type plainInvitation struct {
 	project, address, inviter string
 	expires, end              int64
-	open                      bool
+	open, dated               bool
 }
 
 func newPlainProject(manager string) *plainProject {
@@ -188,7 +188,14 @@ func (r *run) memberStep(t *rapid.T) {
 		refuse(end != 0 && later(end, limit), fault.Conflict)
 		_, err = fsmtest.Do(c, project.AddMembers, &pb.AddMembersRequest{Project: p, Members: []*pb.NewMember{{Address: address, EndUnixNanos: end}}})
 		if want == "" && err == nil {
-			r.noteInvitation(t, &plainInvitation{project: p, address: address, inviter: who, end: cmp.Or(end, limit), open: true})
+			next := &plainInvitation{project: p, address: address, inviter: who, end: cmp.Or(end, limit), open: true, dated: end != 0}
+			if earlier := w.invitations[w.invitationTo(p, address)]; earlier != nil && !next.dated {
+				next.dated = earlier.dated
+				if later(next.end, earlier.end) {
+					next.end = earlier.end
+				}
+			}
+			r.noteInvitation(t, next)
 		}
 	case "revoke":
 		id := w.invitationTo(p, address)
@@ -211,7 +218,9 @@ func (r *run) memberStep(t *rapid.T) {
 			if limit := w.limitOf(one.inviter, one.project); later(one.end, limit) {
 				one.end = limit
 			}
-			of.admit(other, one.end, w.grantsSelf(one.inviter, other, one.project))
+			if one.dated || !of.members[other] {
+				of.admit(other, one.end, w.grantsSelf(one.inviter, other, one.project))
+			}
 		}
 	case "wait":
 		want = ""

@@ -65,7 +65,8 @@ type ProjectClient interface {
 	// AddMember adds a member. Requires Admin on the project and View on the principal.
 	AddMember(ctx context.Context, in *AddMemberRequest, opts ...grpc.CallOption) (*AddMemberResponse, error)
 	// AddMembers adds and invites many people, all or none. Those who are members already are no error:
-	// their end date only ever moves to a later one. Permissions are as for AddMember.
+	// their end date only ever moves to a later one. An invitation without a date keeps the end date of the open
+	// invitation that it replaces, and of a member who accepts it. Permissions are as for AddMember.
 	AddMembers(ctx context.Context, in *AddMembersRequest, opts ...grpc.CallOption) (*AddMembersResponse, error)
 	// ChangeMember sets when a membership ends, and whether the member is a deputy. Permissions are as
 	// for AddMember.
@@ -465,7 +466,8 @@ type ProjectServer interface {
 	// AddMember adds a member. Requires Admin on the project and View on the principal.
 	AddMember(context.Context, *AddMemberRequest) (*AddMemberResponse, error)
 	// AddMembers adds and invites many people, all or none. Those who are members already are no error:
-	// their end date only ever moves to a later one. Permissions are as for AddMember.
+	// their end date only ever moves to a later one. An invitation without a date keeps the end date of the open
+	// invitation that it replaces, and of a member who accepts it. Permissions are as for AddMember.
 	AddMembers(context.Context, *AddMembersRequest) (*AddMembersResponse, error)
 	// ChangeMember sets when a membership ends, and whether the member is a deputy. Permissions are as
 	// for AddMember.
