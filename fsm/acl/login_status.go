@@ -26,6 +26,7 @@ func describeDisabling(v *command.ReadView, p path.Path, policy command.LoginPol
 	names, stored := NamesFor(v, &v.Caller, v.Time), identity.DisablingOf(v, p)
 	by := stored.By.Current(v)
 	shown := &pb.Disabling{UnixNanos: identity.DisabledAt(v, p), By: names.Of(by), Source: stored.Source, Reason: names.In(stored.Reason)}
+	shown.Idle = identity.DisabledAsIdle(v, p)
 	// If the admin who disabled the principal has been removed since, say so, unless the admin's name is hidden.
 	if stored.By.NodeID != 0 && stored.By.Find(v) == nil && names.Known(by) {
 		shown.By += " (removed)"

@@ -17,7 +17,12 @@ func Permits(r kv.Reader, now int64, principal path.Path, o command.Operation, p
 	if !identity.IsPrincipal(n) || Barred(r, tree.Ref{Path: principal, NodeID: n.NodeID}, identity.Present) {
 		return false
 	}
-	who := subject{r: r, now: now, principal: principal, closure: identity.Held(r, n, now)}
+	return PermitsIfEnabled(r, now, n, o, p)
+}
+
+// PermitsIfEnabled is like Permits, but ignores whether the principal is disabled.
+func PermitsIfEnabled(r kv.Reader, now int64, principal *tree.Node, o command.Operation, p path.Path) bool {
+	who := subject{r: r, now: now, principal: principal.Path, closure: identity.Held(r, principal, now)}
 	allowed, _ := who.check(o, p)
 	return allowed
 }

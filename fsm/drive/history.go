@@ -97,7 +97,7 @@ func ShareAt(v *kv.PastView, now int64, id command.ID, p path.Path, o command.Op
 	name, _ := sharedNames.Get(v, id)
 	past = PastShare{File: name.path, With: s.withoutFormerMembers(v, now), Created: s.created, Expires: s.expires}
 	for _, b := range s.backers {
-		if b.hasPermissions(v, now, d.path, o, s.sharingPermission()) {
+		if s.isBackedBy(v, now, &b, &d, o) {
 			past.Backers = append(past.Backers, b.who)
 		}
 	}

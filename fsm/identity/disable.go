@@ -27,14 +27,20 @@ type disabledPrincipal struct {
 	enabled bool
 	// end is the log time at which it will be disabled, or 0.
 	end int64
+	// idle is set while it is disabled only for lack of logins.
+	idle bool
 }
 
 func (d *disabledPrincipal) fields(f kv.Fields) kv.Fields {
 	f = f.Path(&d.path).Int(&d.at).Bool(&d.enabled)
-	if f.End(d.end == 0) {
+	if f.End(d.end == 0 && !d.idle) {
 		return f
 	}
-	return f.Int(&d.end)
+	f = f.Int(&d.end)
+	if f.End(!d.idle) {
+		return f
+	}
+	return f.Bool(&d.idle)
 }
 
 var disabled = kv.NewHashed(&Schema, "identity/disabled", (*disabledPrincipal).fields,
@@ -126,7 +132,7 @@ func enable(tx *command.Tx, req *pb.EnableRequest) (*pb.EnableResponse, error) {
 		describeAs(tx, req, unlockWords)
 	}
 	if ok {
-		d.enabled = true
+		d.enabled, d.idle = true, false
 		disabled.Put(tx.Tx, d)
 	}
 	forgetDisabling(tx, p)

@@ -24,6 +24,9 @@ var _ = facts.Watch(disabled, func(_ kv.Reader, d *disabledPrincipal, s *facts.S
 		status = "enabled"
 	}
 	o := s.Add(facts.At(d.path), "principal", "").Text("status", status).Time("until", d.end)
+	if d.idle {
+		o.Flag("idle", true)
+	}
 	if !d.enabled || d.end != 0 {
 		o.Replaces().Text("status", "enabled")
 	}

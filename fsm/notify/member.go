@@ -13,6 +13,14 @@ const (
 	MemberInvited Type = "member.invited"
 )
 
+// UserIdle tells a user to log in, or be disabled for lack of logins.
+const UserIdle Type = "user.idle"
+
+// IsWanted reports whether any destination takes events of a type.
+func IsWanted(r kv.Reader, t Type) bool {
+	return slices.ContainsFunc(AllDestinations(r), func(d Destination) bool { return d.wants(t) })
+}
+
 // Mails reports whether a mail server sends events of a type.
 func Mails(r kv.Reader, t Type) bool {
 	return slices.ContainsFunc(AllDestinations(r), func(d Destination) bool { return d.Name == Mail && d.wants(t) })

@@ -58,7 +58,7 @@ func (m *Message) findCause(r kv.Reader) userlimit.User {
 // CheckRoom refuses a command whose event could not be queued, because the caller has reached the
 // per-user limit of notifications.
 func CheckRoom(tx *command.Tx, t Type) error {
-	if !slices.ContainsFunc(AllDestinations(tx), func(d Destination) bool { return d.wants(t) }) {
+	if !IsWanted(tx, t) {
 		return nil
 	}
 	return pendingLimit.CheckRoom(tx, userlimit.User(tree.RefTo(tx, tx.Caller.Principal)))

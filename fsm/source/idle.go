@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
+	"acquired/fsm/notify"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )
@@ -26,10 +27,17 @@ type lastLogin struct {
 	at        int64
 	// disabledAt is the log time at which the principal was disabled for lack of logins, or 0.
 	disabledAt int64
+	// notices counts the notices since the login, and noticedAt is the log time of the last one.
+	notices   uint8
+	noticedAt int64
 }
 
 func (l *lastLogin) fields(f kv.Fields) kv.Fields {
-	return f.With(l.principal.Fields).Int(&l.at, &l.disabledAt)
+	f = f.With(l.principal.Fields).Int(&l.at, &l.disabledAt)
+	if f.End(l.notices == 0) {
+		return f
+	}
+	return f.Uint8(&l.notices).Int(&l.noticedAt)
 }
 
 var lastLogins = kv.NewTable(&Schema, "source/last_login", (*lastLogin).fields,
@@ -37,7 +45,7 @@ var lastLogins = kv.NewTable(&Schema, "source/last_login", (*lastLogin).fields,
 
 // DisableIfIdle disables a provider's user who is in no directory, and has not logged in through any provider for
 // disableAfterSeconds. The idle period starts over if no login is known, or if an admin has enabled the user again.
-// Like Reconcile, it is idempotent.
+// If notifications are set up, the user first gets notices. Like Reconcile, it is idempotent.
 func (s *Source) DisableIfIdle(tx *command.Tx, p path.Path) Outcome {
 	r := &reconciler{tx: tx, source: s, Outcome: Outcome{Principal: p}}
 	if s.disableAfterSeconds == 0 || s.Account(tx, p) == "" || identity.Disabled(tx, p) || directoryOf(tx, p) != nil {
@@ -54,7 +62,12 @@ func (s *Source) DisableIfIdle(tx *command.Tx, p path.Path) Outcome {
 		r.Changed = true
 		return r.Outcome
 	}
-	if tx.Time-last.at < int64(s.disableAfterSeconds)*calendar.Second {
+	limit := int64(s.disableAfterSeconds) * calendar.Second
+	mayDisable := tx.Time-last.at >= limit
+	if tx.Format >= idleNoticeFormat && notify.IsWanted(tx, notify.UserIdle) {
+		r.Changed, mayDisable = last.giveNotice(tx, p, limit)
+	}
+	if !mayDisable {
 		return r.Outcome
 	}
 	if s.isGuest(tx, p) {
@@ -64,6 +77,7 @@ func (s *Source) DisableIfIdle(tx *command.Tx, p path.Path) Outcome {
 	if r.withdrew("disable ("+reason+")", s.disable(tx, p, reason)) {
 		last.disabledAt = identity.DisabledAt(tx, p)
 		lastLogins.Put(tx.Tx, last)
+		identity.SetIdle(tx, p, tx.Format >= idleNoticeFormat)
 		r.Changed, r.Disabled = true, true
 	}
 	return r.Outcome
@@ -96,6 +110,7 @@ func (r *reconciler) endIdleness() {
 	if r.source.Kind == LDAP {
 		if idle {
 			r.link.disabledAt = last.disabledAt
+			identity.SetIdle(r.tx, r.Principal, false)
 			lastLogins.Delete(r.tx.Tx, kv.Uint64Key(last.principal.NodeID))
 		}
 		return
@@ -125,6 +140,7 @@ func restoreLastLogins(tx *command.Tx, r *command.Restore) {
 		if counterpart := tree.Counterpart(r, n); counterpart != nil {
 			if current, ok := lastLogins.Get(r.Cluster, kv.Uint64Key(counterpart.NodeID)); ok {
 				restored.at, restored.disabledAt = current.at, max(saved.disabledAt, current.disabledAt)
+				restored.notices, restored.noticedAt = current.notices, current.noticedAt
 			}
 		}
 		lastLogins.Put(tx.Tx, restored)

@@ -2430,8 +2430,10 @@ type Disabling struct {
 	// The principal who did it. Empty if a source did, or if the last day has passed.
 	By string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
 	// The identity source that did it.
-	Source        string `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
-	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Source string `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Set if the only reason is a lack of logins. The user's public links then keep working, and a login enables the user.
+	Idle          bool `protobuf:"varint,5,opt,name=idle,proto3" json:"idle,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2492,6 +2494,13 @@ func (x *Disabling) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *Disabling) GetIdle() bool {
+	if x != nil {
+		return x.Idle
+	}
+	return false
 }
 
 type ShowPrincipalRequest struct {
@@ -2819,13 +2828,14 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x121\n" +
 	"\x15last_login_unix_nanos\x18\x03 \x01(\x03R\x12lastLoginUnixNanos\x12:\n" +
 	"\tdisabling\x18\x04 \x01(\v2\x16.acquired.v1.DisablingB\x04\x80\xa6&\x01R\tdisabling\x120\n" +
-	"\x14reset_revokes_logins\x18\x05 \x01(\bR\x12resetRevokesLogins\"j\n" +
+	"\x14reset_revokes_logins\x18\x05 \x01(\bR\x12resetRevokesLogins\"\x84\x01\n" +
 	"\tDisabling\x12\x1d\n" +
 	"\n" +
 	"unix_nanos\x18\x01 \x01(\x03R\tunixNanos\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06source\x18\x03 \x01(\tR\x06source\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"4\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x18\n" +
+	"\x04idle\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\x04idle\"4\n" +
 	"\x14ShowPrincipalRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\"\\\n" +
 	"\x12SetUnixNameRequest\x12\x1c\n" +

@@ -41,6 +41,9 @@ func (l letter) write() {
 		}
 	case notify.ManagerReplaced:
 		l.say("%s was named manager of %s%s.", l.person("manager"), l.project(), l.by("changed_by"))
+	case notify.UserIdle:
+		l.say("%s", sentence("your account will be disabled unless you log in through your organization before "+l.detail("deadline")))
+		l.say("Using a key or running jobs does not count as a login. While the account is disabled, your keys do not work and your jobs do not start. Logging in enables it again.")
 	}
 }
 
