@@ -46,7 +46,7 @@ func (c *centre) revokeStaffRole() {
 
 func listedAccess(restored fsm.Restored) (listed []string) {
 	lists := slices.Concat(restored.LostDenials.GetItems(), restored.RevivedGrants.GetItems(),
-		restored.RevivedRoles.GetItems(), restored.RevertedClauses.GetItems())
+		restored.RevivedRoles.GetItems(), restored.RevertedClauses.GetItems(), restored.UndoneRestrictions.GetItems())
 	for _, item := range lists {
 		listed = append(listed, item.Path+": "+item.What)
 	}

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
+	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )
@@ -29,7 +30,8 @@ func addRevivedRoles(list *accessList, r *command.Restore, restored kv.Reader, h
 		return
 	}
 	var currentRoles []identity.AppliedRole
-	if current := locateNode(restored, r.Cluster, tree.Ref{Path: holder.Path, NodeID: holder.NodeID}); current != "" {
+	current := locateNode(restored, r.Cluster, tree.Ref{Path: holder.Path, NodeID: holder.NodeID})
+	if current != "" {
 		currentRoles = identity.Applied(r.Cluster, current)
 	} else if identity.Disabled(restored, holder.Path) { // a removed principal comes back without access
 		return
@@ -42,10 +44,14 @@ func addRevivedRoles(list *accessList, r *command.Restore, restored kv.Reader, h
 		role := locateName(restored, r.Cluster, saved.Role)
 		i := slices.IndexFunc(currentRoles, func(a identity.AppliedRole) bool { return a.Role == role && !a.Ended(now) })
 		item := describeRole(holder.Path, saved.Role)
+		if i < 0 {
+			list.add(item, true)
+			continue
+		}
+		currentEnd, savedEnd := endOfRole(r.Cluster, current, currentRoles[i]), endOfRole(restored, holder.Path, saved)
 		switch {
-		case i < 0:
-		case currentRoles[i].End != 0 && !saved.Ended(currentRoles[i].End):
-			item.Command, item.Note = nil, "was to end at "+calendar.Format(currentRoles[i].End)
+		case currentEnd != 0 && (savedEnd == 0 || savedEnd > currentEnd):
+			item.Command, item.Note = nil, "was to end at "+calendar.Format(currentEnd)
 		case currentRoles[i].Start > max(saved.Start, now):
 			item.Command, item.Note = nil, "was to start at "+calendar.Format(currentRoles[i].Start)
 		default:
@@ -55,6 +61,19 @@ func addRevivedRoles(list *accessList, r *command.Restore, restored kv.Reader, h
 	}
 }
 
+// endOfRole returns when a holder loses a role, or 0 for never. A project keeps the end of a membership itself.
+func endOfRole(r kv.Reader, holder path.Path, applied identity.AppliedRole) int64 {
+	isMembership := tree.ProjectRoles.Covers(applied.Role) && applied.Role.Base() == tree.MemberRole
+	if !isMembership {
+		return applied.End
+	}
+	end := project.MembershipEnd(r, holder, tree.ProjectOf(applied.Role))
+	if end == 0 || applied.End != 0 && applied.End < end {
+		return applied.End
+	}
+	return end
+}
+
 // describeRole names a holder's role, with the command that takes it away.
 func describeRole(holder, role path.Path) *pb.RestoredAccess {
 	item := &pb.RestoredAccess{Path: string(holder), What: "the role " + string(role)}
@@ -62,9 +81,9 @@ func describeRole(holder, role path.Path) *pb.RestoredAccess {
 	case !tree.ProjectRoles.Covers(role):
 		item.Command = []string{"role", "revoke", string(role), string(holder)}
 	case role.Base() == tree.MemberRole:
-		project := string(tree.ProjectOf(role))
-		item.What = "member of " + project
-		item.Command = []string{"project", "member", "rm", project, string(holder)}
+		projectPath := string(tree.ProjectOf(role))
+		item.What = "member of " + projectPath
+		item.Command = []string{"project", "member", "rm", projectPath, string(holder)}
 	default:
 		item.Note = "change it with the project commands"
 	}

@@ -123,7 +123,7 @@ type RestoreReport struct {
 	// EndedCertificates is nil unless some principals need new certificates.
 	EndedCertificates *pb.EndedCertificates
 	// These name the access that the operator should review. An empty list is nil.
-	EndedShares, LostDenials, RevivedGrants, RevivedRoles, RevertedClauses *pb.RestoredAccessList
+	EndedShares, LostDenials, RevivedGrants, RevivedRoles, RevertedClauses, UndoneRestrictions *pb.RestoredAccessList
 	// RevivesAccess is set if the restore gives back access that was taken away, which an operator must accept.
 	RevivesAccess bool
 	// RaisedFormat is the backup's format if that is newer than the cluster's, and otherwise 0.

@@ -35,8 +35,9 @@ revoked, and users log in as before. It lists what it dropped, with the commands
 shares, denials and revocations. Work that cannot be undone, such as running jobs that may have ended,
 waits for acquired cluster resume.
 
-A restore that would give back a role, membership or grant, or undo a denial or a change to a clause,
-requires --revive-access. The snapshot of a node with a disk key requires one on every node, or --unencrypted.
+A restore requires --revive-access if it would give back a role, membership or grant, or undo a denial, a change
+to a clause or another restriction, such as a move into a restricted folder. The snapshot of a node with a disk
+key requires one on every node, or --unencrypted.
 
 --dry-run verifies the snapshot and prints the report, but changes nothing. At a terminal, restore shows
 the same preview before it asks for confirmation, so it sends the file twice unless you add --yes.
@@ -119,7 +120,7 @@ keys, syncs no directories and only reads the stores, until you run acquired clu
 	cmd.Flags().StringVar(&secrets.file, "sealing-key", "", "sealing.key file of the cluster that saved the snapshot")
 	cmd.Flags().BoolVar(&secrets.forget, "forget-secrets", false, "discard secrets that cannot be decrypted: passwords, the keys of encrypted folders, and the others listed above")
 	cmd.Flags().BoolVar(&secrets.forgetRevocations, "forget-revocations", false, "accept a snapshot that an earlier restore dropped, although revoked credentials may work again")
-	cmd.Flags().BoolVar(&secrets.reviveAccess, "revive-access", false, "accept that roles, memberships and grants come back, and that later denials and changes to clauses are undone")
+	cmd.Flags().BoolVar(&secrets.reviveAccess, "revive-access", false, "accept that roles, memberships and grants come back, and that later denials, changes to clauses and other restrictions are undone")
 	cmd.Flags().BoolVar(&secrets.unencrypted, "unencrypted", false, "accept that nodes without a disk key store the snapshot of an encrypted node in plain text")
 	return cmd
 }

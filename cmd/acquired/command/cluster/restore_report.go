@@ -38,6 +38,7 @@ func printRestoreReport(w io.Writer, res *pb.RestoreSnapshotResponse) {
 	printAccessList(w, "Grants that are valid again. To revoke or shorten them:", res.RevivedGrants)
 	printAccessList(w, "Roles and memberships that are valid again. To revoke them:", res.RevivedRoles)
 	printAccessList(w, "Clauses that are back as in the backup. Compare them with acl describe before and after the restore:", res.RevertedClauses)
+	printAccessList(w, "Other restrictions that are undone. Repeat those that you still want:", res.UndoneRestrictions)
 }
 
 // printAccessList prints everything but the commands as shell comments, so that the list can run as a script.
