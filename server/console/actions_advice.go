@@ -5,6 +5,7 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/shared/frontend/advice"
+	"acquired/server/shared/frontend/person"
 )
 
 func (v *visit) quotaClients() advice.QuotaClients {
@@ -24,4 +25,10 @@ func warnOfUncountedJobs(v *visit, vs values, _ proto.Message) (done string, war
 // warnOfIneffectiveRole warns after a role was granted if more steps are needed before the role allows anything.
 func warnOfIneffectiveRole(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
 	return "", unlessEmpty(advice.GlobalRole(v.Context(), v.project, vs["role"], vs["principal"]))
+}
+
+func warnOfNewUser(v *visit, vs values, res proto.Message) (done string, warnings []string) {
+	_, warnings = warnOfIneffectiveRole(v, vs, res)
+	namesakes := person.NamesakeWarning(v.Context(), pb.NewPeopleClient(v.Caller), vs["principal"])
+	return "", append(warnings, unlessEmpty(namesakes)...)
 }

@@ -40,7 +40,7 @@ var userActions = map[string]action{
 			}
 			return nil
 		},
-		done: "Created {principal}.", next: toUser, answer: warnOfIneffectiveRole,
+		done: "Created {principal}.", next: toUser, answer: warnOfNewUser,
 	},
 	"grant-role": {
 		title: "Grant a role to {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeRoles, prepare: tagged(roleTag),

@@ -20,7 +20,8 @@ func TestNewUserDoesNotTakeALogin(t *testing.T) {
 		admin := logIn(t, cluster, "/user/admin")
 		form := admin.get("/do/create-user")
 		admin.submit(form, "principal", "rosa").want(t, http.StatusConflict, "/user/uni/rosa already has the login rosa")
-		admin.submit(admin.get("/do/create-user"), "principal", "/user/rosa").says(t, "Created /user/rosa")
+		admin.submit(admin.get("/do/create-user"), "principal", "/user/rosa").says(t, "Created /user/rosa", "must log in as uni/rosa")
+		admin.submit(admin.get("/do/create-user"), "principal", "guests/rosa").want(t, http.StatusConflict, "already has the login rosa")
 		form = admin.get("/do/create-user")
 		for range 2 {
 			admin.submit(form, "principal", "bo").says(t, "Created /user/bo")

@@ -216,6 +216,7 @@ func examine(ctx context.Context, c *client.Client) (clusterDoctor, error) {
 	if d.Leader != "" {
 		d.Warnings = append(d.Warnings, findWrongPrices(ctx, c)...)
 		d.Warnings = append(d.Warnings, findUncappedSubprojects(ctx, c)...)
+		d.Warnings = append(d.Warnings, findShadowedLogins(ctx, c)...)
 	}
 	paused, err := findPaused(ctx, c, d.Leader)
 	d.Findings = append(diagnose(d.Leader, d.Nodes, time.Now()), differences...)

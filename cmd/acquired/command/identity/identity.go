@@ -100,6 +100,7 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 				}
 				answer, err := acl.SendChange(&request, ctx, c, change)
 				if err == nil {
+					cli.Warn(cmd, person.NamesakeWarning(ctx, c.People, principal))
 					cli.Warn(cmd, advice.GlobalRoles(ctx, c.Project, change))
 				}
 				if err != nil || !withProject {

@@ -213,6 +213,7 @@ or a provider need no adding. To let the user log in, run identity password set 
 				}
 				res, err := c.Acl.Change(client.WithRequestID(ctx, request.Resolve()), change)
 				if err == nil {
+					cli.Warn(cmd, person.NamesakeWarning(ctx, c.People, p))
 					cli.Warn(cmd, person.AddressWarning(ctx, c.People, p, u.email))
 					cli.Warn(cmd, advice.GlobalRoles(ctx, c.Project, change))
 					cli.Warn(cmd, unmanagedWarning(ctx, c, p))

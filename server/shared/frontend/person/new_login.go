@@ -2,6 +2,7 @@ package person
 
 import (
 	"context"
+	"path"
 	"slices"
 	"strings"
 
@@ -9,27 +10,65 @@ import (
 	"acquired/proto/fault"
 )
 
-// CheckNewLogin refuses the name of a new user if it is the login of a user in a directory, such as /user/uni/NAME.
-// The new /user/NAME would take that login over. It accepts every name with a slash, and finds only the users that
-// the caller may View.
+// A user's login is the last part of the path, so /user/jdoe and /user/uni/jdoe have the same one. It then stands for
+// only one of them, and the other's attempts count as that user's wrong passwords.
+
+const usersPrefix = "/user/"
+
+// CheckNewLogin refuses the name of a new user, such as jdoe or uni/jdoe, if another user has its login. It accepts
+// every full path, and finds only the users that the caller may View.
 func CheckNewLogin(ctx context.Context, people pb.PeopleClient, name string) error {
-	if strings.Contains(name, "/") {
+	if strings.HasPrefix(name, "/") || strings.HasPrefix(name, "am://") {
 		return nil
 	}
-	wanted := "/user/" + name
-	matches, err := Match(ctx, people, []string{wanted, name})
+	wanted := usersPrefix + name
+	exists, namesakes, err := findNamesakes(ctx, people, wanted)
 	if err != nil {
 		return err
 	}
-	byPath, byName := matches[0], matches[1]
-	if byPath.Person != nil { // the write decides: it may be a retry
+	if exists || len(namesakes) == 0 { // for an existing user the write decides: it may be a retry
 		return nil
 	}
-	for _, user := range slices.Concat([]*pb.Person{byName.Person}, byName.Candidates) {
-		if user != nil && strings.EqualFold(user.Login, name) {
-			refusal := fault.Exists.New("%s already has the login %s: choose another, or give the full path %s to take the login over", user.Path, name, wanted)
-			return refusal.With("path", wanted)
+	purpose := "to take the login over"
+	if strings.Contains(name, "/") {
+		purpose = "for a user who logs in as " + name
+	}
+	refusal := fault.Exists.New("%s already has the login %s: choose another, or give the full path %s %s", namesakes[0], path.Base(name), wanted, purpose)
+	return refusal.With("path", wanted)
+}
+
+// NamesakeWarning says who must type which login if a new user shares it with others. Otherwise it returns "".
+func NamesakeWarning(ctx context.Context, people pb.PeopleClient, user string) string {
+	login, isUser := strings.CutPrefix(user, usersPrefix)
+	if !isUser {
+		return ""
+	}
+	_, namesakes, _ := findNamesakes(ctx, people, user) // the user has been created, with or without the warning
+	if len(namesakes) == 0 {
+		return ""
+	}
+	if strings.Contains(login, "/") {
+		return "the login " + path.Base(login) + " also belongs to " + someOf(namesakes) + ", so the new user must log in as " + login
+	}
+	var logins []string
+	for _, namesake := range namesakes {
+		logins = append(logins, strings.TrimPrefix(namesake, usersPrefix))
+	}
+	return "the new user has the login " + login + ", so " + someOf(namesakes) + " must log in as " + someOf(logins)
+}
+
+// findNamesakes reports whether a user exists, and returns the paths of the others with that login.
+func findNamesakes(ctx context.Context, people pb.PeopleClient, user string) (exists bool, namesakes []string, err error) {
+	login := path.Base(user)
+	matches, err := Match(ctx, people, []string{user, login})
+	if err != nil {
+		return false, nil, err
+	}
+	byPath, byLogin := matches[0], matches[1]
+	for _, other := range slices.Concat([]*pb.Person{byLogin.Person}, byLogin.Candidates) {
+		if other != nil && other.Path != user && strings.EqualFold(other.Login, login) {
+			namesakes = append(namesakes, other.Path)
 		}
 	}
-	return nil
+	return byPath.Person != nil, namesakes, nil
 }
