@@ -85,6 +85,9 @@ const (
 	Price  Type = "price"
 )
 
+// Quantity is a number or a duration that the verb parses itself, such as 0.5 cores, 4GiB or 7d.
+const Quantity Type = "quantity"
+
 // Ids. As a verb's first argument, the first three determine the asset of its amounts.
 const (
 	HoldID Type = "hold-id"

@@ -183,6 +183,7 @@ type settingsFlags struct {
 func (f *settingsFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.size, "size", "", "fixed size, such as 2TiB, which is reserved and billed in full; 0B grows as needed")
+	argtype.DeclareFlag(flags, "size", argtype.Quantity)
 	flags.Uint32Var(&f.versions, "versions", 0, "how many older versions of a file to keep (100 in a new drive)")
 	flags.Uint32Var(&f.versionDays, "version-days", 0, "days to keep older versions; 0 is no limit (30 in a new drive)")
 	flags.Uint32Var(&f.trashDays, "trash-days", 0, "for how many days to keep removed files (30 in a new drive)")

@@ -192,6 +192,7 @@ func linkCommand(g *cli.Globals) *cobra.Command {
 	})
 	id.Register(cmd.Flags())
 	maxUpload := cmd.Flags().String("max-upload", "", "with --drop or --write, how much the link accepts in total, such as 10GiB (default: no limit)")
+	argtype.DeclareFlag(cmd.Flags(), "max-upload", argtype.Quantity)
 	cli.Check(cmd, func(cmd *cobra.Command, _ []string) (err error) {
 		if !cmd.Flags().Changed("max-upload") {
 			return nil

@@ -14,6 +14,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/cli/argtype"
 	"acquired/cmd/acquired/slurm/sbatch"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -33,6 +34,7 @@ func withResubmission(g *cli.Globals, s *selection, cmd *cobra.Command) *cobra.C
 	flags := cmd.Flags()
 	cli.DurationVar(flags, &limit, "time", 0, "submit a new job with this time limit, such as 90m, 2d or 01:30:00")
 	flags.StringVar(&memory, "memory", "", "submit a new job with this much memory, such as 512M or 4G")
+	argtype.DeclareFlag(flags, "memory", argtype.Quantity)
 	retry := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if !flags.Changed("time") && !flags.Changed("memory") {

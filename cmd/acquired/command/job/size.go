@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/cli/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -23,6 +24,8 @@ func (s *SizeFlags) Register(flags *pflag.FlagSet, whose, cores string) {
 	flags.StringVar(&s.cores, "cores", cores, "CPU cores that "+whose+", such as 4 or 0.5")
 	flags.StringVar(&s.memory, "memory", "", "memory that "+whose+", such as 512M, 4G or 1.5GiB; units are powers of 1024")
 	flags.Uint32Var(&s.gpus, "gpus", 0, "GPUs that "+whose)
+	argtype.DeclareFlag(flags, "cores", argtype.Quantity)
+	argtype.DeclareFlag(flags, "memory", argtype.Quantity)
 }
 
 // Parse returns the size that the flags give.

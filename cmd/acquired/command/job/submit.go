@@ -108,6 +108,7 @@ func specCommand(use string, do func(cmd *cobra.Command, f *specFlags) error) *c
 		}
 		return do(cmd, f)
 	})
+	cli.LetLastValueWin(cmd)
 	f.size.Register(cmd.Flags(), "the job needs", "1")
 	cli.DurationVar(cmd.Flags(), &f.time, "time", 0, "time limit, such as 90m, 2d or 01:30:00 (default: 1h, or the queue's maximum if shorter)")
 	cli.DurationVar(cmd.Flags(), &f.offer, "offer", 0, "with --max-cost: how long a provider has to start the job before it moves on (default: 10m)")

@@ -101,5 +101,6 @@ cash it. --key verifies the signature first. With --hash and --resource, FILE is
 	flags.register(cmd.Flags(), "resulting transfer or hold")
 	source.Register(cmd.Flags())
 	cmd.Flags().StringVar(&lifetime, "for", "", "with --hold: the hold's lifetime, such as 90m, 36h or 7d; it expires no later than the cheque (default: 7d)")
+	argtype.DeclareFlag(cmd.Flags(), "for", argtype.Quantity)
 	return cmd
 }

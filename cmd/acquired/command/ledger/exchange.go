@@ -33,6 +33,7 @@ remainder. It requires Spend on FROM and on the broker account that pays TO.`,
 		FlagTypes: argtype.Flags{"broker-gives": argtype.Account, "broker-takes": argtype.Account, "effective": argtype.Time},
 	}}.WithStep(g, &pb.Step{Step: &pb.Step_Exchange{Exchange: exchange}})
 	rate := cmd.Flags().String("rate", "", "N/D: TO gets N units for each D units that FROM pays; whole numbers from 1")
+	argtype.DeclareFlag(cmd.Flags(), "rate", argtype.Quantity)
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
 		exchange.RateNumerator, exchange.RateDenominator, err = parseRate(*rate)
 		return err

@@ -15,6 +15,7 @@ type expiryFlags struct{ lifetime, expires string }
 
 func (e *expiryFlags) register(flags *pflag.FlagSet, defaultLifetime string) {
 	flags.StringVar(&e.lifetime, "for", "", "how long it lasts, at most ten years: 90m, 36h or 7d, in whole seconds (default: "+defaultLifetime+")")
+	argtype.DeclareFlag(flags, "for", argtype.Quantity)
 	flags.StringVar(&e.expires, "expires", "", "when it expires, instead of --for: "+cli.WrittenInstantForm+argtype.EndHelp)
 	argtype.DeclareFlag(flags, "expires", argtype.ExclusiveEnd)
 }

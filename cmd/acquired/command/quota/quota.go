@@ -54,8 +54,10 @@ their queue says so: see the --count flags of queue change.`,
 	Warning: warnOfUncountedJobs,
 	Hint:    cli.HintVisible,
 
-	ArgTypes:  argtype.Args{argtype.Project, argtype.Resource},
-	FlagTypes: argtype.Flags{"for": argtype.Person},
+	ArgTypes: argtype.Args{argtype.Project, argtype.Resource},
+	FlagTypes: argtype.Flags{
+		"for": argtype.Person, "total": argtype.Quantity, "each-project": argtype.Quantity, "each-principal": argtype.Quantity, "largest": argtype.Quantity,
+	},
 }
 
 var quotaFlags = []string{"total", "each-project", "each-principal", "largest"}

@@ -78,6 +78,9 @@ func writeOf(cmd *cobra.Command, args []string) (*anypb.Any, error) {
 	if err := wanted.ParseFlags(rest); err != nil {
 		return nil, cli.HintHelp(wanted, cli.Usage("%w", err))
 	}
+	if err := cli.RefuseRepeatedFlag(wanted, rest); err != nil {
+		return nil, err
+	}
 	for _, name := range resultFlags {
 		if wanted.Flags().Changed(name) {
 			return nil, cli.Usage("--%s cannot be part of a request for approval: the command runs later, when it is approved", name)

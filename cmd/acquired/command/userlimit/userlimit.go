@@ -62,6 +62,7 @@ It requires Admin on /, and is audited.`,
 		ArgTypes: argtype.Args{argtype.Text, argtype.Principal},
 	}.With(g, req)
 	to := cmd.Flags().String("to", "", "the new limit: a number, or for bytes a size such as 8GiB")
+	argtype.DeclareFlag(cmd.Flags(), "to", argtype.Quantity)
 	cli.RequireFlag(cmd, "to")
 	cli.Check(cmd, func(_ *cobra.Command, args []string) error {
 		limit, err := parseLimit(args[0], *to)

@@ -94,6 +94,7 @@ func (f *workerFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.config.Host, "host", "", "the name under which the worker is listed and drained (default: the host name)")
 	flags.StringVar(&f.config.Scratch, "scratch", "", "directory for the scratch directories of jobs; every job then starts in its own (default: the temporary directory)")
 	flags.StringVar(&f.scratchSize, "scratch-size", "", "stop a job whose inputs, results and temporary files exceed this size, such as 100G (default: no limit)")
+	argtype.DeclareFlag(flags, "scratch-size", argtype.Quantity)
 	flags.BoolVar(&f.config.AsSubmitter, "as-submitter", false, "run each job as its submitter's Unix user, but never as a system user; requires root")
 	flags.StringVar(&f.config.UIDRange, "uid-range", "", "FIRST-LAST: give each running job its own user id; with --as-submitter, only if the submitter has no Unix name; requires root")
 	flags.BoolVar(&f.config.NoLimits, "no-limits", false, "do not enforce the cores and memory of jobs with cgroups")
