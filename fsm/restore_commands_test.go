@@ -24,18 +24,18 @@ var (
 
 	// reportAccess finds the effect of these, and the operator must accept that it is undone.
 	comparedByRestore = `
-		acl.change batch.transact drive.destroy drive.link_op drive.op drive.remove
-		permission.deny permission.grant permission.revoke
+		acl.change batch.transact bucket.place bucket.unplace drive.destroy drive.link_op drive.op drive.remove
+		identity.set_unix_name permission.deny permission.grant permission.revoke
 		project.add_member project.add_members project.change project.change_member project.give_role project.put_actions
 		project.remove project.remove_member project.set_levels project.take_role
 		request.approve source.accept_login source.update_users`
 
 	// These change data, money or bookkeeping, but not who may do what. Undoing them is the purpose of a restore.
 	harmlessToRestore = `
-		bucket.place bucket.remove_store bucket.unplace
+		bucket.remove_store
 		drive.abandon drive.adopt_share drive.arrived drive.begin drive.checked drive.drain_store drive.empty_trash drive.free_garbage
 		drive.link_upload drive.opened drive.prune drive.retier drive.swept
-		identity.record_asked_login identity.set_unix_name ledger.drop_audit
+		identity.record_asked_login ledger.drop_audit
 		notify.record_deliveries notify.retry notify.set_centre notify.set_contact
 		people.set_terms project.put_field project.set_payer request.set_policy source.record_sync source.refuse_login`
 )

@@ -1,10 +1,12 @@
 package fsm
 
 import (
+	"acquired/fsm/bucket"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/drive"
+	"acquired/fsm/identity"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	"acquired/fsm/tree/grants"
@@ -63,10 +65,10 @@ func (n comparedNode) parent() comparedNode {
 
 // wasMoved reports whether the node has another parent in the cluster. Renaming the node or an ancestor is no move.
 func (n comparedNode) wasMoved() bool {
-	return n.current != n.saved && locateName(n.restored, n.cluster, n.saved.Parent()) != n.current.Parent()
+	return n.saved != path.Root && locateName(n.restored, n.cluster, n.saved.Parent()) != n.current.Parent()
 }
 
-// addLostSettings adds the two-person rule, security levels and archiving that the node itself loses.
+// addLostSettings adds the node's own settings that were stricter in the cluster.
 func (n comparedNode) addLostSettings(list *accessList) {
 	add := func(what, note string) {
 		list.add(&pb.RestoredAccess{Path: string(n.saved), What: what, Note: note}, true)
@@ -80,6 +82,15 @@ func (n comparedNode) addLostSettings(list *accessList) {
 	}
 	if n.isUnarchived() && !n.parent().isUnarchived() {
 		add("the archiving", "is undone")
+	}
+	if tree.Data.Covers(n.saved) && bucket.WidensPlacement(n.cluster, n.restored, n.current, n.saved) {
+		add("the place in its store", "had been narrowed, changed or removed")
+	}
+	if !identity.IsPrincipalPath(n.saved) {
+		return
+	}
+	if name := identity.UnixName(n.restored, n.saved); name != "" && name != identity.UnixName(n.cluster, n.current) {
+		add("the Unix name "+name, "had been changed or removed")
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"acquired/fsm/acl"
+	"acquired/fsm/bucket"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
@@ -30,6 +32,10 @@ func (c *centre) endMembershipIn(days int64) {
 func (c *centre) guardAction(name, role string) {
 	action := &pb.Action{Name: name, Guards: []*pb.ActionGuard{{Names: []string{role}}}}
 	fsmtest.Must(c.Operator, project.PutActions, &pb.PutActionsRequest{Service: name, Actions: []*pb.Action{action}})
+}
+
+func (c *centre) placeTrial(prefix string) {
+	fsmtest.Must(c.Operator, bucket.Place, &pb.PlaceDatasetRequest{Path: "/data/trial", Store: "lab", Bucket: "datasets", Prefix: prefix, Replace: true})
 }
 
 func TestWhichRestrictionsARestoreUndoes(t *testing.T) {
@@ -66,13 +72,24 @@ func TestWhichRestrictionsARestoreUndoes(t *testing.T) {
 		"archiving": {func(c *centre) {
 			fsmtest.Must(c.Operator, project.Change, &pb.ChangeProjectRequest{Path: centreProject, Archived: new(true)})
 		}, centreProject + ": the archiving"},
-		"a changed action": {func(c *centre) { c.guardAction("ec2", "manager") }, "/project: the actions of ec2"},
+		"a move that ends at the same path": {func(c *centre) {
+			c.rename("/data/plain", "old")
+			c.Directory("/data/plain")
+			c.Clause("/data/plain", command.Read, "/role/staff")
+			c.moveInto("/data/old/inner", "/data/plain")
+		}, "/data/plain/inner: the rules that it inherits"},
+		"a removed Unix name": {func(c *centre) {
+			fsmtest.Must(c.Operator, acl.SetUnixName, &pb.SetUnixNameRequest{Principal: "/user/eve", Clear: true})
+		}, "/user/eve: the Unix name eve"},
+		"a narrowed dataset": {func(c *centre) { c.placeTrial("trial/public/") }, "/data/trial: the place in its store"},
+		"a changed action":   {func(c *centre) { c.guardAction("ec2", "manager") }, "/project: the actions of ec2"},
 
 		"a move into a folder without rules": {since: func(c *centre) { c.moveInto("/data/trial", "/data/plain") }},
 		"a renamed restricted folder":        {since: func(c *centre) { c.rename("/data/locked", "closed") }},
 		"an extended membership":             {since: func(c *centre) { c.endMembershipIn(200) }},
 		"lowered levels":                     {since: func(c *centre) { c.setLevels(&pb.SetLevelsRequest{Path: "/data/sensitive"}) }},
 		"a new service's actions":            {since: func(c *centre) { c.guardAction("s3", "all") }},
+		"a widened dataset":                  {since: func(c *centre) { c.placeTrial("") }},
 		"a new title": {since: func(c *centre) {
 			fsmtest.Must(c.Operator, project.Change, &pb.ChangeProjectRequest{Path: centreProject, Title: new("Corals")})
 		}},
@@ -86,6 +103,10 @@ func TestWhichRestrictionsARestoreUndoes(t *testing.T) {
 			c.Clause("/data/locked", command.Read, "/role/staff")
 			c.setLevels(&pb.SetLevelsRequest{Path: "/data/sensitive", Levels: "high/low/low"})
 			c.setLevels(&pb.SetLevelsRequest{Path: "/resource/cores", Levels: "high/high/high"})
+			c.Leaf("/data/plain/inner")
+			fsmtest.Must(c.Operator, acl.SetUnixName, &pb.SetUnixNameRequest{Principal: "/user/eve", Name: "eve"})
+			c.putStore()
+			c.placeTrial("trial/")
 			c.endMembershipIn(100)
 			c.guardAction("ec2", "all")
 			fsmtest.Must(c.Operator, project.Create, &pb.CreateProjectRequest{Path: centreProject + "/sub", Manager: "/user/manager"})

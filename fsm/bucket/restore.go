@@ -1,7 +1,11 @@
 package bucket
 
 import (
+	"strings"
+
 	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 )
 
@@ -47,4 +51,15 @@ func restoreStoreKeys(tx *command.Tx, r *command.Restore) {
 			r.Count(storeKeyKind, true)
 		}
 	}
+}
+
+// WidensPlacement reports whether a restore gives a dataset objects that it does not have in the cluster. current and
+// saved are the dataset's paths in the two states.
+func WidensPlacement(cluster, restored kv.Reader, current, saved path.Path) bool {
+	after, err := placementOf(restored, saved)
+	if err != nil {
+		return false
+	}
+	before, err := placementOf(cluster, current)
+	return err != nil || before.Store != after.Store || before.Bucket != after.Bucket || !strings.HasPrefix(after.Prefix, before.Prefix)
 }

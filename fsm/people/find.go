@@ -89,10 +89,12 @@ type finder struct {
 	// words[i] are the search words of all[i]. They are computed when the first name needs suggestions.
 	words   [][]string
 	guessed int
+	// skipsFullNames is set if the list of users must not be read.
+	skipsFullNames bool
 }
 
 func find(v *command.ReadView, req *pb.FindPeopleRequest) (*pb.FindPeopleResponse, error) {
-	f := &finder{directory: directoryFor(v), byLogin: map[string][]user{}, byAddress: map[string][]user{}}
+	f := &finder{directory: directoryFor(v), byLogin: map[string][]user{}, byAddress: map[string][]user{}, skipsFullNames: req.SkipFullNames}
 	for _, name := range req.Names {
 		f.names = append(f.names, parseWanted(name))
 	}
@@ -161,6 +163,9 @@ func (f *finder) match(w wanted) *pb.PersonMatch {
 	}
 	if len(claiming) > 0 {
 		return f.refuse(unverified, "nobody has verified that the address "+fault.Quote(w.id)+" belongs to the user who gave it", claiming)
+	}
+	if f.skipsFullNames {
+		return f.refuse(unknown, "no user that you can see matches "+fault.Quote(w.typed), nil)
 	}
 	f.readAll()
 	named := f.byName[nameKey(w.typed)]

@@ -103,6 +103,11 @@ func (inv invitation) expiry() expiry {
 	return expiry{at: inv.expires, project: inv.project, invitation: inv.id}
 }
 
+func (inv invitation) store(tx *command.Tx) {
+	invitations.Put(tx.Tx, inv)
+	expiries.Put(tx.Tx, inv.expiry())
+}
+
 func (inv invitation) delete(tx *command.Tx) {
 	invitations.Delete(tx.Tx, inv.id)
 	expiries.Delete(tx.Tx, inv.expiry())
@@ -143,8 +148,7 @@ func (p *project) invite(tx *command.Tx, address string, end int64, isDated bool
 	if next.end != 0 {
 		next.expires = min(next.expires, next.end)
 	}
-	invitations.Put(tx.Tx, next)
-	expiries.Put(tx.Tx, next.expiry())
+	next.store(tx)
 	notify.Emit(tx, notify.Event{
 		Type: notify.MemberInvited, About: p.path, Once: next.id.String(),
 		Subject: "You are invited to join " + string(p.path),
@@ -369,14 +373,19 @@ func listInvitations(v *command.ReadView, req *pb.InvitationsRequest) (*pb.Invit
 var invitationKind = command.AccessKind{Name: "invitations", List: "project invitation list PROJECT", Revoke: "project invitation rm PROJECT ADDRESS"}
 
 // restoreInvitations deletes the restored invitations that were used or revoked after the backup, so that their
-// codes do not work again.
+// codes do not work again. An invitation that has got an earlier end date since keeps that.
 func restoreInvitations(tx *command.Tx, r *command.Restore) {
 	for saved := range invitations.All(r.Backup) {
-		_, stillOpen := invitations.Get(r.Cluster, saved.id)
+		current, stillOpen := invitations.Get(r.Cluster, saved.id)
 		// An invitation that the running cluster lacks was used or revoked, unless that cluster never saw it created.
 		valid := stillOpen || !r.Knew(saved.id.Index)
 		if !valid {
 			saved.delete(tx)
+		}
+		if stillOpen && r.Knew(saved.id.Index) && outlasts(saved.end, current.end) && tx.Format >= keepEndFormat {
+			saved.delete(tx)
+			saved.end, saved.undated, saved.expires = current.end, current.undated, min(saved.expires, current.end)
+			saved.store(tx)
 		}
 		if saved.expires > tx.Time {
 			r.Count(invitationKind, valid && identity.SameSeed(tx, r.Backup))

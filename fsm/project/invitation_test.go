@@ -41,3 +41,19 @@ func TestInvitingAgainKeepsTheLastDay(t *testing.T) {
 	wantEnd("by a deputy who has an end", tutor, 0, june)
 	wantEnd("with a later date", tutor, july, july)
 }
+
+func TestRestoreKeepsTheLastDayOfAnInvitation(t *testing.T) {
+	t.Parallel()
+	m, prof, _ := newCourse(t)
+	invite := func(end int64) {
+		fsmtest.Must(prof, project.AddMembers, &pb.AddMembersRequest{Project: course, Members: []*pb.NewMember{{Address: "guest@example.org", EndUnixNanos: end}}})
+	}
+	invite(0)
+	backup, end := m.Save(), m.Position().Time+10*calendar.Day
+	invite(end)
+	m.Restore(backup)
+	open, err := fsmtest.Ask(prof, project.Invitations, &pb.InvitationsRequest{Project: course})
+	if len(open.GetInvitations()) != 1 || open.Invitations[0].EndUnixNanos != end {
+		t.Errorf("got %v (%v), want one invitation that ends at %d", open, err, end)
+	}
+}

@@ -27,9 +27,9 @@ type lastLogin struct {
 	at        int64
 	// disabledAt is the log time at which the principal was disabled for lack of logins, or 0.
 	disabledAt int64
-	// notices counts the notices since the login, and noticedAt is the log time of the last one.
-	notices   uint8
-	noticedAt int64
+	// notices counts the notices since the login, and deadline is the log time that the last one promised.
+	notices  uint8
+	deadline int64
 }
 
 func (l *lastLogin) fields(f kv.Fields) kv.Fields {
@@ -37,7 +37,7 @@ func (l *lastLogin) fields(f kv.Fields) kv.Fields {
 	if f.End(l.notices == 0) {
 		return f
 	}
-	return f.Uint8(&l.notices).Int(&l.noticedAt)
+	return f.Uint8(&l.notices).Int(&l.deadline)
 }
 
 var lastLogins = kv.NewTable(&Schema, "source/last_login", (*lastLogin).fields,
@@ -140,7 +140,7 @@ func restoreLastLogins(tx *command.Tx, r *command.Restore) {
 		if counterpart := tree.Counterpart(r, n); counterpart != nil {
 			if current, ok := lastLogins.Get(r.Cluster, kv.Uint64Key(counterpart.NodeID)); ok {
 				restored.at, restored.disabledAt = current.at, max(saved.disabledAt, current.disabledAt)
-				restored.notices, restored.noticedAt = current.notices, current.noticedAt
+				restored.notices, restored.deadline = current.notices, current.deadline
 			}
 		}
 		lastLogins.Put(tx.Tx, restored)

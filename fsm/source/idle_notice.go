@@ -20,13 +20,9 @@ func noticePeriods(limit int64) []int64 { return []int64{limit / 6, limit / 30} 
 // the period of the last one is over.
 func (l *lastLogin) giveNotice(tx *command.Tx, user path.Path, limit int64) (sent, mayDisable bool) {
 	periods := noticePeriods(limit)
-	deadline := l.at + limit
-	given := int(l.notices)
-	if l.noticedAt < deadline-periods[0] { // the limit has been raised since, so those notices are void
-		given = 0
-	}
-	if given > 0 {
-		deadline = max(deadline, l.noticedAt+periods[given-1])
+	deadline, given := l.deadline, int(l.notices)
+	if deadline < l.at+limit { // there was no notice yet, or the limit has been raised since
+		deadline, given = l.at+limit, 0
 	}
 	if given == len(periods) {
 		return false, tx.Time >= deadline
@@ -36,7 +32,7 @@ func (l *lastLogin) giveNotice(tx *command.Tx, user path.Path, limit int64) (sen
 	}
 
 	deadline = max(deadline, tx.Time+periods[given])
-	l.notices, l.noticedAt = uint8(given+1), tx.Time
+	l.notices, l.deadline = uint8(given+1), deadline
 	lastLogins.Put(tx.Tx, *l)
 	notify.Emit(tx, notify.Event{
 		Type: notify.UserIdle, To: []path.Path{user},

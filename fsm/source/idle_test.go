@@ -91,7 +91,21 @@ func TestChangedIdleLimitStillGivesNotice(t *testing.T) {
 	s.wantNotices(3, 200)
 	s.wantAfter(161, false)
 	s.wantNotices(4, 40)
-	s.wantAfter(41, true)
+
+	// A lower limit does not break the promise.
+	s.setIdleLimit(300)
+	s.wantAfter(30, false)
+	s.wantAfter(11, true)
+}
+
+// mkdirByLink creates a folder as the holder of a link.
+func (s *sharedSite) mkdirByLink(link, name string) error {
+	id, _ := command.ParseID(link)
+	var found drive.Link
+	s.View(func(v *command.ReadView) { found, _ = drive.FindLink(v, id) })
+	op := &pb.DriveOpRequest{Steps: []*pb.FileStep{{Step: &pb.FileStep_Mkdir{Mkdir: found.Root() + "/" + name}}}}
+	_, err := fsmtest.Do(s.Cluster, drive.LinkOp, &statev1.LinkOpRequest{Share: link, SecretUnixNanos: found.Secret, Op: op})
+	return err
 }
 
 func TestIdleUsersPublicLinksKeepWorking(t *testing.T) {
@@ -115,7 +129,7 @@ func TestIdleUsersPublicLinksKeepWorking(t *testing.T) {
 			fsmtest.Must(s.Operator, drive.Create, &pb.CreateDriveRequest{Path: data})
 			fsmtest.Must(s.Operator, project.ChangeMember, &pb.ChangeMemberRequest{Project: "/project/physics", Principal: string(rosa), Deputy: new(true)})
 			deputy := s.As(command.Caller{Principal: rosa, Method: command.ByCertificate, Issued: s.Position().Time})
-			link := fsmtest.Must(deputy, drive.Share, &pb.CreateShareRequest{Path: data, Link: true}).Id
+			link := fsmtest.Must(deputy, drive.Share, &pb.CreateShareRequest{Path: data, Link: true, Permissions: []string{"Read", "Write"}}).Id
 			share := fsmtest.Must(deputy, drive.Share, &pb.CreateShareRequest{Path: data, With: []string{"/user/boss"}}).Id
 			wantWorking := func(id string, want bool) {
 				t.Helper()
@@ -129,8 +143,14 @@ func TestIdleUsersPublicLinksKeepWorking(t *testing.T) {
 				}
 			}
 
+			if err := s.mkdirByLink(link, "before"); err != nil {
+				t.Fatal(err)
+			}
 			backup := s.Save()
 			s.wantAfter(110, true)
+			if s.mkdirByLink(link, "after") == nil {
+				t.Error("an idle user's link still changes files")
+			}
 			wantWorking(link, true)
 			wantWorking(share, false)
 			s.Restore(backup)

@@ -17,6 +17,8 @@ var (
 	memberUntil = input{field: "end_unix_nanos", label: "Last day", help: "The membership ends after this day (UTC). Without one, it does not end.", inclusive: true, optional: true}
 )
 
+const guestUntilHelp = "The membership ends after this day (UTC). Without one, a guest who is already invited or a member keeps their last day, and a new one has none."
+
 var memberActions = map[string]action{
 	"add-member": {
 		title: "Add a member to {project}", call: pb.Project_AddMember_FullMethodName, allowed: requires("Admin", "project"),
@@ -29,7 +31,7 @@ var memberActions = map[string]action{
 		inputs: []input{
 			inProject,
 			{field: "members.0.address", label: "E-mail address"},
-			{field: "members.0.end_unix_nanos", label: memberUntil.label, help: memberUntil.help, inclusive: true, optional: true},
+			{field: "members.0.end_unix_nanos", label: memberUntil.label, help: guestUntilHelp, inclusive: true, optional: true},
 		},
 		done: "Invited {address} to {project}.", answer: warnIfNotMailed, next: toProject,
 	},

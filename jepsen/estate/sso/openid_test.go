@@ -36,7 +36,7 @@ func (o openID) start() {
 
 func (o openID) put(name string, more ...string) {
 	o.t.Helper()
-	o.succeeds(o.console+"/login/"+name+"/callback", "app-secret\n", append([]string{
+	o.succeeds(o.console+"/login/"+name+"/callback", "app-secret\n", withFlags([]string{
 		"identity", "source", "put", name, "--openid", o.provider.Getenv("ISSUER"), "--client", "app", "--secret-file", "-", "--into", "/user/uni",
 		"--replace",
 	}, more...)...)

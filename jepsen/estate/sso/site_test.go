@@ -111,14 +111,21 @@ func (s *site) fails(pattern, input string, args ...string) {
 	testutil.WantMatch(s.t, output, pattern)
 }
 
-// withFlags appends flags to a command, where they override earlier ones. A flag with an empty value is left out.
+// withFlags adds flags to a command, and replaces the values of those that it has already. A flag with an empty value is left out.
 func withFlags(command []string, flags ...string) []string {
+	command = slices.Clone(command)
 	for i := 0; i < len(flags); i++ {
-		if i+1 < len(flags) && flags[i+1] == "" {
-			at := slices.Index(command, flags[i])
-			command, i = slices.Delete(command, at, at+2), i+1
-		} else {
+		at := slices.Index(command, flags[i])
+		hasValue := i+1 < len(flags) && !strings.HasPrefix(flags[i+1], "--")
+		switch {
+		case at < 0 || !hasValue || !strings.HasPrefix(flags[i], "--"):
 			command = append(command, flags[i])
+		case flags[i+1] == "":
+			command, i = slices.Delete(command, at, at+2), i+1
+		case flags[i] == "--member": // it may be repeated
+			command = append(command, flags[i])
+		default:
+			command[at+1], i = flags[i+1], i+1
 		}
 	}
 	return command

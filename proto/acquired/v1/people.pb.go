@@ -102,7 +102,9 @@ func (x *Person) GetDisabled() bool {
 type FindPeopleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// At most 1000, of at most 1024 bytes each.
-	Names         []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	Names []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	// Matches no full names, and suggests no similar ones. That is much faster for a name that nobody has.
+	SkipFullNames bool `protobuf:"varint,2,opt,name=skip_full_names,json=skipFullNames,proto3" json:"skip_full_names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -142,6 +144,13 @@ func (x *FindPeopleRequest) GetNames() []string {
 		return x.Names
 	}
 	return nil
+}
+
+func (x *FindPeopleRequest) GetSkipFullNames() bool {
+	if x != nil {
+		return x.SkipFullNames
+	}
+	return false
 }
 
 type FindPeopleResponse struct {
@@ -778,9 +787,10 @@ const file_acquired_v1_people_proto_rawDesc = "" +
 	"\x05login\x18\x02 \x01(\tR\x05login\x12!\n" +
 	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05email\x18\x04 \x01(\tR\x05email\x12\x1a\n" +
-	"\bdisabled\x18\x05 \x01(\bR\bdisabled\")\n" +
+	"\bdisabled\x18\x05 \x01(\bR\bdisabled\"Q\n" +
 	"\x11FindPeopleRequest\x12\x14\n" +
-	"\x05names\x18\x01 \x03(\tR\x05names\"H\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\x12&\n" +
+	"\x0fskip_full_names\x18\x02 \x01(\bR\rskipFullNames\"H\n" +
 	"\x12FindPeopleResponse\x122\n" +
 	"\amatches\x18\x01 \x03(\v2\x18.acquired.v1.PersonMatchR\amatches\"\xcf\x01\n" +
 	"\vPersonMatch\x12\x12\n" +

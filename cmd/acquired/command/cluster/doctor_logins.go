@@ -30,7 +30,7 @@ func findShadowedLogins(ctx context.Context, c *client.Client) (found []finding)
 		}
 		for _, user := range page.People {
 			if user.Path == "/user/"+user.Login {
-				owners[strings.ToLower(user.Login)] = user.Path
+				owners[user.Login] = user.Path
 			} else if !user.Disabled {
 				nested = append(nested, user)
 			}
@@ -38,7 +38,7 @@ func findShadowedLogins(ctx context.Context, c *client.Client) (found []finding)
 	}
 
 	for _, user := range nested {
-		owner, isShadowed := owners[strings.ToLower(user.Login)]
+		owner, isShadowed := owners[user.Login]
 		if !isShadowed {
 			continue
 		}

@@ -127,13 +127,14 @@ func ensurePrincipal(ctx context.Context, c *client.Client, cmd *cobra.Command, 
 	if err != nil {
 		return nil, err
 	}
+	principal := change.Changes[0].GetCreate().Path
 	if ensured.Changed {
+		cli.Warn(cmd, person.NamesakeWarning(ctx, c.People, principal))
 		cli.Warn(cmd, advice.GlobalRoles(ctx, c.Project, change))
 	}
 	if !withProject {
 		return ensured, nil
 	}
-	principal := change.Changes[0].GetCreate().Path
 	project := "/project/" + path.Base(principal)
 	if ensured.Changed {
 		_, err := createOwnProject(request, ctx, c, principal)

@@ -160,7 +160,9 @@ func (a *adding) addAll(ctx context.Context, cmd *cobra.Command, c *client.Clien
 	cli.Warn(cmd, person.DisabledAmong(ctx, c.People, cli.Described(req.Members, (*pb.NewMember).GetPrincipal)...))
 	if a.dryRun {
 		present, err := presentMembers(ctx, c, a.project)
-		printPlan := func(w io.Writer, _ proto.Message) { printNewMembers(w, req.Members, present) }
+		// Only those who may invite can list the invitations.
+		open, _ := c.Project.Invitations(ctx, &pb.InvitationsRequest{Project: a.project})
+		printPlan := func(w io.Writer, _ proto.Message) { printNewMembers(w, req.Members, present, open.GetInvitations()) }
 		return cli.Answer{Message: req.ProtoReflect(), Print: printPlan}, cli.HintVisible(err)
 	}
 	res, err := c.Project.AddMembers(client.WithRequestID(ctx, a.request.Resolve()), req)
@@ -231,13 +233,17 @@ func presentMembers(ctx context.Context, c *client.Client, project string) (map[
 }
 
 // printNewMembers shows what AddMembers would do for each.
-func printNewMembers(w io.Writer, members []*pb.NewMember, present map[string]*pb.ProjectMember) {
+func printNewMembers(w io.Writer, members []*pb.NewMember, present map[string]*pb.ProjectMember, open []*pb.Invitation) {
+	invitedUntil := make(map[string]int64)
+	for _, invitation := range open {
+		invitedUntil[strings.ToLower(invitation.Address)] = invitation.EndUnixNanos
+	}
 	cli.Row(w, "ACTION", "PERSON", "LAST DAY")
 	for _, m := range members {
 		action, end := "add", m.EndUnixNanos
 		switch existing := present[m.Principal]; {
 		case m.Address != "":
-			action = "invite"
+			action, end = "invite", cmp.Or(end, invitedUntil[strings.ToLower(m.Address)])
 		case existing == nil:
 		// A list can only move an existing end date later, and never changes the end date of a deputy.
 		case existing.EndUnixNanos != 0 && end > existing.EndUnixNanos && !slices.Contains(existing.Roles, "deputy"):

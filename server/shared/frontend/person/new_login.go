@@ -18,7 +18,7 @@ const usersPrefix = "/user/"
 // CheckNewLogin refuses the name of a new user, such as jdoe or uni/jdoe, if another user has its login. It accepts
 // every full path, and finds only the users that the caller may View.
 func CheckNewLogin(ctx context.Context, people pb.PeopleClient, name string) error {
-	if strings.HasPrefix(name, "/") || strings.HasPrefix(name, "am://") {
+	if IsPath(name) {
 		return nil
 	}
 	wanted := usersPrefix + name
@@ -44,6 +44,8 @@ func NamesakeWarning(ctx context.Context, people pb.PeopleClient, user string) s
 		return ""
 	}
 	_, namesakes, _ := findNamesakes(ctx, people, user) // the user has been created, with or without the warning
+	// A login that differs in case is easily mistaken, but stands for its own user.
+	namesakes = slices.DeleteFunc(namesakes, func(other string) bool { return path.Base(other) != path.Base(user) })
 	if len(namesakes) == 0 {
 		return ""
 	}
@@ -60,11 +62,11 @@ func NamesakeWarning(ctx context.Context, people pb.PeopleClient, user string) s
 // findNamesakes reports whether a user exists, and returns the paths of the others with that login.
 func findNamesakes(ctx context.Context, people pb.PeopleClient, user string) (exists bool, namesakes []string, err error) {
 	login := path.Base(user)
-	matches, err := Match(ctx, people, []string{user, login})
+	found, err := people.Find(ctx, &pb.FindPeopleRequest{Names: []string{user, login}, SkipFullNames: true})
 	if err != nil {
 		return false, nil, err
 	}
-	byPath, byLogin := matches[0], matches[1]
+	byPath, byLogin := found.Matches[0], found.Matches[1]
 	for _, other := range slices.Concat([]*pb.Person{byLogin.Person}, byLogin.Candidates) {
 		if other != nil && other.Path != user && strings.EqualFold(other.Login, login) {
 			namesakes = append(namesakes, other.Path)
