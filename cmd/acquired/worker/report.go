@@ -12,7 +12,7 @@ func newReport(t *work.Task, result supervisor.Result, losses []string) *pb.RunR
 		PeakMemoryBytes: result.PeakMemory, CpuMicroseconds: uint64(result.CPUTime.Microseconds()),
 		ElapsedMicroseconds: uint64(result.Took.Microseconds()), Losses: losses,
 	}
-	if result.OutOfMemory { // it reached the limit, even if no sample saw that
+	if result.OutOfMemory { // it reached any limit that it has, even if no sample saw that
 		report.PeakMemoryBytes = max(report.PeakMemoryBytes, t.Size.GetMemoryMib()<<20)
 	}
 	return report

@@ -68,6 +68,8 @@ const (
 	maxLog = 4 << 30
 	// statusMissing is what a shell returns for a command that cannot be run.
 	statusMissing = 127
+	// statusKilled is what a shell returns for a command that got KILL, as one does that runs out of memory.
+	statusKilled = 128 + int32(syscall.SIGKILL)
 	// killAfter is how long a job has to exit after TERM.
 	killAfter = 30 * time.Second
 )
@@ -303,8 +305,11 @@ func (r *runner) problems(t *work.Task, e *execution) (notes []string) {
 	case e.LogError != "":
 		notes = append(notes, "the log file is incomplete: "+e.LogError)
 	}
-	if e.OutOfMemory {
-		notes = append(notes, fmt.Sprintf("out of memory: the job exceeded its limit of %d MiB", t.Size.GetMemoryMib()))
+	switch limit := t.Size.GetMemoryMib(); {
+	case e.OutOfMemory && limit > 0:
+		notes = append(notes, fmt.Sprintf("out of memory: the job exceeded its limit of %d MiB", limit))
+	case e.OutOfMemory:
+		notes = append(notes, "out of memory: the worker had too little, and a process of the job was killed; request enough with --memory")
 	}
 	if e.overLimit {
 		notes = append(notes, fmt.Sprintf("the job's files exceeded the worker's limit of %d MiB for a scratch directory", r.scratchSize>>20))
@@ -480,6 +485,8 @@ func failureOf(result supervisor.Result, cause error) error {
 		return work.ErrTime
 	case result.Stopped && result.Status == 0: // it exited cleanly on TERM, but did not finish
 		return &work.Failure{Status: 128 + int32(syscall.SIGTERM)}
+	case result.OutOfMemory && !result.Stopped: // a script goes on after a killed command, and may end with any status
+		return &work.Failure{Status: statusKilled}
 	case result.Status == 0:
 		return nil
 	}

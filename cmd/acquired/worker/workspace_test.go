@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"acquired/client/work"
 	"acquired/cmd/acquired/worker/supervisor"
 	"acquired/jepsen/programtest"
@@ -44,6 +46,40 @@ func TestMemoryLimit(t *testing.T) {
 		task.Size = &pb.JobSize{CoreThousandths: 1000, MemoryMib: limit}
 		if err := r.run(t.Context(), task); (err != nil) != wantKilled || strings.Contains(task.Tail, "out of memory") != wantKilled {
 			t.Errorf("64 MiB under a limit of %d: got %v, %q", limit, err, task.Tail)
+		}
+	}
+}
+
+func TestARunFailsIfAnyProcessIsKilledForMemory(t *testing.T) {
+	t.Parallel()
+	r := testRunner(t, Config{})
+	var err error
+	if r.cgroups, err = supervisor.FindCgroups(); err != nil {
+		t.Skip("no cgroups: ", err)
+	}
+	const large = "dd if=/dev/zero of=/dev/null bs=64M count=1"
+	// A limit that the worker has not set stands for a machine that runs out.
+	const shrink = `cd "$0/acquired-job-$PPID"; for f in memory.max memory.limit_in_bytes memory.memsw.limit_in_bytes; do test -e $f && echo 16M >$f; done; ` +
+		`test -e memory.swap.max && echo 0 >memory.swap.max; `
+	killed := &work.Failure{Status: statusKilled}
+	for _, test := range []struct {
+		script, says string
+		limit        uint64
+		want         *work.Failure
+	}{
+		{large + "; echo done", "its limit of 16 MiB", 16, killed},
+		{large + " & wait", "its limit of 16 MiB", 16, killed},
+		{large + " | cat; exit 75", "its limit of 16 MiB", 16, killed},
+		{"sleep 600 & kill -KILL $!; wait", "", 16, nil},
+		{shrink + large + "; echo done", "the worker had too little", 0, killed},
+		{"true", "", 0, nil}, // in the same cgroup
+	} {
+		task := newTask("sh", "-c", test.script, r.cgroups.Memory)
+		task.Size = &pb.JobSize{CoreThousandths: 1000, MemoryMib: test.limit}
+		err := r.run(t.Context(), task)
+		got, _ := errors.AsType[*work.Failure](err)
+		if (err == nil) != (test.want == nil) || !cmp.Equal(got, test.want) || !strings.Contains(task.Tail, test.says) {
+			t.Errorf("%s: got %v, %q; want %v with %q", test.script, err, task.Tail, test.want, test.says)
 		}
 	}
 }

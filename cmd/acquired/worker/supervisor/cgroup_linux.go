@@ -131,7 +131,9 @@ func (g *cgroup) prepare(l Limits) error {
 		set(l.CPU, "cpu.cfs_quota_us", quota, true)
 	}
 	switch { // swap has settings only if the kernel accounts for it
-	case l.MemoryMiB == 0:
+	case l.MemoryMiB == 0 && g.v2:
+	case l.MemoryMiB == 0: // only a cgroup of this controller counts the processes that are killed for memory
+		set(l.Memory, "memory.limit_in_bytes", "-1", true)
 	case g.v2:
 		set(l.Memory, "memory.max", memory, false)
 		set(l.Memory, "memory.swap.max", "0", true)
@@ -172,17 +174,17 @@ func (g *cgroup) memoryStatFile() string {
 	return filepath.Join(g.dirs[len(g.dirs)-1], "memory.stat") // prepare sets the memory last
 }
 
-// outOfMemory reports whether the kernel killed a process of the job at the memory limit.
-func (g *cgroup) outOfMemory() bool {
-	for _, dir := range g.dirs {
-		for _, name := range []string{"memory.events", "memory.oom_control"} {
-			events, _ := os.ReadFile(filepath.Join(dir, name))
-			if _, count, ok := strings.Cut(string(events), "\noom_kill "); ok && !strings.HasPrefix(count, "0") {
-				return true
-			}
-		}
+// memoryKills returns how many processes of the cgroup the kernel has killed for lack of memory, whether at the
+// cgroup's own limit, at a parent's, or because the machine ran out.
+func (g *cgroup) memoryKills() uint64 {
+	if len(g.dirs) == 0 {
+		return 0
 	}
-	return false
+	name := "memory.oom_control"
+	if g.v2 {
+		name = "memory.events"
+	}
+	return readCounters(filepath.Join(g.dirs[len(g.dirs)-1], name))["oom_kill"] // prepare sets the memory last
 }
 
 func (g *cgroup) remove() {

@@ -52,6 +52,6 @@ func (*cgroup) enter(*syscall.SysProcAttr) (leave func(), err error) { return fu
 
 func (*cgroup) memoryStatFile() string { return "" }
 
-func (*cgroup) outOfMemory() bool { return false }
+func (*cgroup) memoryKills() uint64 { return 0 }
 
 func (*cgroup) remove() {}

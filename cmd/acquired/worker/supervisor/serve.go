@@ -100,6 +100,7 @@ func runJob(req request, worker control, limits *cgroup) (result Result, err err
 	if req.Job.MergeStderr {
 		files = []*os.File{files[0], files[1], files[1]}
 	}
+	killsBefore := limits.memoryKills() // the cgroup may be that of the previous job
 	begin := time.Now()
 	if pid, err := start(&req.Job, files, limits); err != nil {
 		result.StartError = err.Error()
@@ -108,7 +109,7 @@ func runJob(req request, worker control, limits *cgroup) (result Result, err err
 		result = supervise(pid, &req.Job, worker, limits)
 	}
 	result.Took = time.Since(begin)
-	result.OutOfMemory = req.Job.Limits.MemoryMiB > 0 && limits.outOfMemory()
+	result.OutOfMemory = limits.memoryKills() > killsBefore
 	streams.finish(&result)
 	return result, nil
 }

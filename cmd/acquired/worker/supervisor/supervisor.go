@@ -56,7 +56,8 @@ type Result struct {
 	// Stopped and TimedOut mean that the command was still running when the context ended, or at
 	// the time limit.
 	Stopped, TimedOut bool
-	// OutOfMemory means that one of its processes was killed at the memory limit.
+	// OutOfMemory means that the kernel killed one of its processes, at its memory limit or because the machine ran out.
+	// Without cgroups, that cannot be known.
 	OutOfMemory bool
 	// Took is the time until its last process ended.
 	Took time.Duration
