@@ -523,6 +523,10 @@ func (c *centre) hasGrant() (found bool) {
 func (c *centre) runJob() {
 	submitted := fsmtest.Must(c.Operator, job.Submit, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{{Queue: "/queue/batch", Command: []string{"true"}}}})
 	c.usedID("job", submitted.Jobs[0].Id)
+	c.View(func(v *command.ReadView) { // these numbers wrap around, so each is a kind that is given out once
+		number := query(v, job.Show, &pb.ShowJobRequest{Id: submitted.Jobs[0].Id}).GetNumber()
+		c.used(fmt.Sprint("job number ", number), command.ID{Index: 1})
+	})
 	size := &pb.JobSize{CoreThousandths: 4000, MemoryMib: 1 << 16}
 	worker := fsmtest.Must(c.Operator, job.Join, &pb.JoinWorkersRequest{Queues: []string{"/queue/batch"}, Size: size}).Worker
 	taken := fsmtest.Must(c.Operator, job.Take, &pb.TakeJobsRequest{Worker: worker, Free: size}).Jobs[0]

@@ -203,7 +203,7 @@ func firstHeld(r kv.Reader, id command.ID) (task record, ok bool) {
 func (j *record) createTask(tx *command.Tx, q *queue, parent *order, number uint64) record {
 	id := tx.NewID()
 	orders.Insert(tx.Tx, order{
-		id: id, array: j.id, task: number,
+		id: id, number: nextNumber(tx), array: j.id, task: number,
 		submitter: parent.submitter, limitedKey: parent.limitedKey,
 		queue: parent.queue, requirements: parent.requirements, limitMillis: parent.limitMillis,
 		priority: parent.priority, tries: parent.tries, failWhenLost: parent.failWhenLost,

@@ -60,6 +60,13 @@ func Naive(v *command.ReadView, worker uint64, cores uint64, of string) string {
 	return all[0].id.String()
 }
 
+// NumberAfter returns the number that a new job would get if the sequence stood at last.
+func NumberAfter(v *command.ReadView, last uint64) uint32 {
+	trial := v.Trial(numberFormat)
+	numberSequences.Put(trial.Tx, numberSequence{last})
+	return nextNumber(trial)
+}
+
 // CountTabCosts returns the number of rows of reservationCosts.
 func CountTabCosts(v *command.ReadView) int { return len(slices.Collect(reservationCosts.All(v))) }
 
@@ -70,6 +77,13 @@ func Check(v *command.ReadView) error {
 	most := make(map[command.ID]money.Amount)
 	for q := range queues.All(v) {
 		counts[q.number] = new([states]uint64)
+	}
+	numbered := make(map[uint32]bool)
+	for o := range orders.All(v) {
+		if o.number != 0 && numbered[o.number] {
+			return fmt.Errorf("job %s shares its number %d", o.id.String(), o.number)
+		}
+		numbered[o.number] = true
 	}
 	for j := range jobs.All(v) {
 		counts[j.queue][j.state]++

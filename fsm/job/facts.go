@@ -27,5 +27,5 @@ var _ = facts.Watch(weights, func(_ kv.Reader, w *weight, s *facts.Set) {
 
 var (
 	_ = facts.Ignore(facts.Traffic, orders, jobs, arrays, runs, workers, scalers, outputs, outputParts, transfersTable, reservations, reservationCosts, remainders)
-	_ = facts.Ignore(facts.Derived, dependents, shares, submitterQueues, jobClasses, readyJobs, countersTable, timers, sweeps, jobOutcomes, outcomeIndexStart)
+	_ = facts.Ignore(facts.Derived, dependents, shares, submitterQueues, jobClasses, readyJobs, countersTable, timers, sweeps, jobOutcomes, outcomeIndexStart, numberSequences)
 )

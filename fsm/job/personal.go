@@ -19,7 +19,7 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 	personal.For(workers, personal.Rule[worker]{Kind: "workers", Erase: eraseWorker}),
 	personal.Named("jobs", submitterQueues),
 	personal.For(reservations, personal.Rule[reservation]{Kind: "payments", Export: exportReservation}),
-	personal.Skip(readyJobs, timers, dependents, sweeps, reservationCosts, remainders, jobOutcomes, outcomeIndexStart),
+	personal.Skip(readyJobs, timers, dependents, sweeps, reservationCosts, remainders, jobOutcomes, outcomeIndexStart, numberSequences),
 }}
 
 func isSubmitter(r kv.Reader, p *personal.Person, job command.ID) bool {

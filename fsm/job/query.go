@@ -88,7 +88,7 @@ func show(v *command.ReadView, req *pb.ShowJobRequest) (*pb.JobDescription, erro
 // the fields, and names hides the paths that the caller may not View.
 func describe(r kv.Reader, names *acl.Names, j *record, o *order, access jobAccess, cache *pageCache) *pb.JobDescription {
 	d := &pb.JobDescription{
-		Id: j.id.String(), Queue: names.Of(o.queue),
+		Id: j.id.String(), Number: o.number, Queue: names.Of(o.queue),
 		SubmittedUnixNanos: j.submitted, StartedUnixNanos: j.started, EndedUnixNanos: j.ended,
 	}
 	cost, used, reserved := j.cost, j.usedMillis, j.maxRunCost
@@ -186,7 +186,7 @@ func (o *order) describe() *pb.JobSpec {
 		Project: string(o.project), Payer: string(o.payer),
 		StartAfterUnixNanos: o.startAfter, StartByUnixNanos: o.startBy,
 		Array: o.indexes, After: describeDependencies(o.after), Notify: o.notify,
-		Inputs: o.inputs, Output: o.output,
+		Inputs: o.inputs, Output: o.output, DiscardFiles: o.discardFiles,
 	}
 	if o.isBrokered() {
 		spec.Queue = ""

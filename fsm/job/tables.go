@@ -60,13 +60,20 @@ type order struct {
 	// limitedKey is the id of the access key that submitted the job, if that key is limited to paths.
 	// Like the key, the job then cannot access a new drive at the path of a removed one. Since format 7.
 	limitedKey string
+	// number is unique among the stored jobs, or 0: see number.go. Since format 11.
+	number uint32
+	// discardFiles tells the worker to keep none of the job's files. It does not change what runs, so it is not among
+	// the settings that a repeated submission must match. Since format 11.
+	discardFiles bool
 }
 
 // fields defines the stored layout. Each f.End marks where an earlier layout ended. The fields after it
 // are omitted if they are all zero, so that old rows keep their bytes.
 func (o *order) fields(f kv.Fields) kv.Fields {
 	hasLaterSettings := o.indexes != "" || len(o.after) > 0 || o.needsSetup() || o.isBrokered() || o.notify
-	endsAtProject := !hasLaterSettings && !o.isTask() && o.limitedKey == ""
+	endsAtKey := o.number == 0 && !o.discardFiles
+	endsAtTried := o.limitedKey == "" && endsAtKey
+	endsAtProject := !hasLaterSettings && !o.isTask() && endsAtTried
 
 	f = f.With(o.id.Fields, o.submitter.fields, o.settingsFields)
 	if f.End(o.projectNodeID == 0 && endsAtProject) {
@@ -78,10 +85,14 @@ func (o *order) fields(f kv.Fields) kv.Fields {
 	}
 	f = f.With(o.laterSettingsFields, o.array.Fields).Uint(&o.task)
 	f = kv.List(f, &o.tried, MaxProviders, func(n *uint64, f kv.Fields) kv.Fields { return f.Uint(n) })
-	if f.End(o.limitedKey == "") {
+	if f.End(endsAtTried) {
 		return f
 	}
-	return f.Text(&o.limitedKey)
+	f = f.Text(&o.limitedKey)
+	if f.End(endsAtKey) {
+		return f
+	}
+	return f.Uint32(&o.number).Bool(&o.discardFiles)
 }
 
 // laterSettingsFields is the layout of the settings that format 3 added.

@@ -416,9 +416,11 @@ func Fill(v *command.ReadView, res *pb.TakeJobsResponse) {
 		if levels := o.requiredLevels(v, &q); levels != (project.Levels{}) {
 			taken.Levels = levels.String()
 		}
+		taken.Number = o.number
 		if o.isTask() {
 			taken.Array, taken.Task = o.array.String(), o.task
 			o = mustOrder(v, o.array) // only the array's order has the command and files
+			taken.ArrayNumber = o.number
 		}
 		taken.Run = j.runs
 		taken.Queue = string(o.queue)
@@ -429,6 +431,7 @@ func Fill(v *command.ReadView, res *pb.TakeJobsResponse) {
 		taken.Command, taken.Script, taken.Payload = o.command, o.script, o.payload
 		taken.Environment = describeTags(o.environment)
 		taken.Directory, taken.Image = o.directory, o.image
+		taken.DiscardFiles = o.discardFiles
 		taken.UnixName = identity.UnixName(v, o.submitter.currentPath(v))
 		o.fillFiles(v, taken)
 		if taken.Results != nil {

@@ -86,7 +86,10 @@ type JobSpec struct {
 	// An existing folder in a drive. It gets what a successful run leaves in its directory "out", the files
 	// of any other run as ID.partial.tar, and the complete standard output and error. Each task of an array
 	// has a subfolder.
-	Output        string `protobuf:"bytes,27,opt,name=output,proto3" json:"output,omitempty"`
+	Output string `protobuf:"bytes,27,opt,name=output,proto3" json:"output,omitempty"`
+	// Instead of an output folder: none of the files in its scratch directory is needed. Otherwise the
+	// worker keeps those that a successful run has not stored, for up to 7 days.
+	DiscardFiles  bool `protobuf:"varint,28,opt,name=discard_files,json=discardFiles,proto3" json:"discard_files,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -308,6 +311,13 @@ func (x *JobSpec) GetOutput() string {
 		return x.Output
 	}
 	return ""
+}
+
+func (x *JobSpec) GetDiscardFiles() bool {
+	if x != nil {
+		return x.DiscardFiles
+	}
+	return false
 }
 
 // JobDependency makes a job wait for another one. If the condition can no longer be met, the waiting
@@ -1844,6 +1854,9 @@ type JobDescription struct {
 	WaitsFor string `protobuf:"bytes,34,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	// Set if the submitter was removed: the path followed by " (removed)". Its present holder is somebody else.
 	SubmitterNow string `protobuf:"bytes,35,opt,name=submitter_now,json=submitterNow,proto3" json:"submitter_now,omitempty"`
+	// What its script sees as SLURM_JOB_ID, or for an array as SLURM_ARRAY_JOB_ID. It is below 2^26, and no
+	// other stored job has it. Jobs from before format 11 have none.
+	Number uint32 `protobuf:"varint,36,opt,name=number,proto3" json:"number,omitempty"`
 	// What one run asks for.
 	Size             *JobSize `protobuf:"bytes,70,opt,name=size,proto3" json:"size,omitempty"`
 	TimeLimitSeconds uint64   `protobuf:"varint,71,opt,name=time_limit_seconds,json=timeLimitSeconds,proto3" json:"time_limit_seconds,omitempty"`
@@ -2134,6 +2147,13 @@ func (x *JobDescription) GetSubmitterNow() string {
 		return x.SubmitterNow
 	}
 	return ""
+}
+
+func (x *JobDescription) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
 }
 
 func (x *JobDescription) GetSize() *JobSize {
@@ -3243,7 +3263,7 @@ var File_acquired_v1_job_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15acquired/v1/job.proto\x12\vacquired.v1\x1a\x1aacquired/v1/job_work.proto\x1a\x18acquired/v1/ledger.proto\x1a\x19acquired/v1/options.proto\x1a\x1dacquired/v1/usage_funds.proto\"\xa7\a\n" +
+	"\x15acquired/v1/job.proto\x12\vacquired.v1\x1a\x1aacquired/v1/job_work.proto\x1a\x18acquired/v1/ledger.proto\x1a\x19acquired/v1/options.proto\x1a\x1dacquired/v1/usage_funds.proto\"\xd2\a\n" +
 	"\aJobSpec\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -3272,7 +3292,8 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\bmax_cost\x18\x18 \x01(\tB\x04\x80\xa6&\x01R\amaxCost\x12)\n" +
 	"\roffer_seconds\x18\x19 \x01(\x04B\x04\x80\xa6&\x01R\fofferSeconds\x12\x1c\n" +
 	"\x06inputs\x18\x1a \x03(\tB\x04\x80\xa6&\x01R\x06inputs\x12\x1c\n" +
-	"\x06output\x18\x1b \x01(\tB\x04\x80\xa6&\x01R\x06outputB\v\n" +
+	"\x06output\x18\x1b \x01(\tB\x04\x80\xa6&\x01R\x06output\x12)\n" +
+	"\rdiscard_files\x18\x1c \x01(\bB\x04\x80\xa6&\x01R\fdiscardFilesB\v\n" +
 	"\t_priority\"W\n" +
 	"\rJobDependency\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12 \n" +
@@ -3384,7 +3405,7 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\bdocument\x18\x01 \x01(\tR\bdocument\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\" \n" +
 	"\x0eShowJobRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xce\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xec\n" +
 	"\n" +
 	"\x0eJobDescription\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -3422,7 +3443,8 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x06payers\x18  \x03(\tB\x04\x80\xa6&\x01R\x06payers\x12 \n" +
 	"\brefunded\x18! \x01(\tB\x04\x80\xa6&\x01R\brefunded\x12!\n" +
 	"\twaits_for\x18\" \x01(\tB\x04\x80\xa6&\x01R\bwaitsFor\x12)\n" +
-	"\rsubmitter_now\x18# \x01(\tB\x04\x80\xa6&\x01R\fsubmitterNow\x12.\n" +
+	"\rsubmitter_now\x18# \x01(\tB\x04\x80\xa6&\x01R\fsubmitterNow\x12\x1c\n" +
+	"\x06number\x18$ \x01(\rB\x04\x80\xa6&\x01R\x06number\x12.\n" +
 	"\x04size\x18F \x01(\v2\x14.acquired.v1.JobSizeB\x04\x80\xa6&\x01R\x04size\x122\n" +
 	"\x12time_limit_seconds\x18G \x01(\x04B\x04\x80\xa6&\x01R\x10timeLimitSeconds\x12\x18\n" +
 	"\x04host\x18H \x01(\tB\x04\x80\xa6&\x01R\x04host\x124\n" +

@@ -420,8 +420,13 @@ type TakenJob struct {
 	UnixName string `protobuf:"bytes,23,opt,name=unix_name,json=unixName,proto3" json:"unix_name,omitempty"`
 	// The versions that earlier runs of the job stored. This run replaces them.
 	EarlierResults []*VersionRange `protobuf:"bytes,24,rep,name=earlier_results,json=earlierResults,proto3" json:"earlier_results,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The numbers of the job and of a task's array, as in JobDescription.
+	Number      uint32 `protobuf:"varint,25,opt,name=number,proto3" json:"number,omitempty"`
+	ArrayNumber uint32 `protobuf:"varint,26,opt,name=array_number,json=arrayNumber,proto3" json:"array_number,omitempty"`
+	// As in JobSpec.
+	DiscardFiles  bool `protobuf:"varint,27,opt,name=discard_files,json=discardFiles,proto3" json:"discard_files,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TakenJob) Reset() {
@@ -620,6 +625,27 @@ func (x *TakenJob) GetEarlierResults() []*VersionRange {
 		return x.EarlierResults
 	}
 	return nil
+}
+
+func (x *TakenJob) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *TakenJob) GetArrayNumber() uint32 {
+	if x != nil {
+		return x.ArrayNumber
+	}
+	return 0
+}
+
+func (x *TakenJob) GetDiscardFiles() bool {
+	if x != nil {
+		return x.DiscardFiles
+	}
+	return false
 }
 
 type CompleteJobRequest struct {
@@ -2474,7 +2500,7 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x10TakeJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.acquired.v1.TakenJobR\x04jobs\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06format\x18\x03 \x01(\rR\x06format\"\xe4\x06\n" +
+	"\x06format\x18\x03 \x01(\rR\x06format\"\xd6\a\n" +
 	"\bTakenJob\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x10\n" +
@@ -2501,7 +2527,10 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\n" +
 	"image_file\x18\x16 \x01(\v2\x14.acquired.v1.JobFileB\x04\x80\xa6&\x01R\timageFile\x12!\n" +
 	"\tunix_name\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\bunixName\x12H\n" +
-	"\x0fearlier_results\x18\x18 \x03(\v2\x19.acquired.v1.VersionRangeB\x04\x80\xa6&\x01R\x0eearlierResults\"\xa7\x03\n" +
+	"\x0fearlier_results\x18\x18 \x03(\v2\x19.acquired.v1.VersionRangeB\x04\x80\xa6&\x01R\x0eearlierResults\x12\x1c\n" +
+	"\x06number\x18\x19 \x01(\rB\x04\x80\xa6&\x01R\x06number\x12'\n" +
+	"\farray_number\x18\x1a \x01(\rB\x04\x80\xa6&\x01R\varrayNumber\x12)\n" +
+	"\rdiscard_files\x18\x1b \x01(\bB\x04\x80\xa6&\x01R\fdiscardFiles\"\xa7\x03\n" +
 	"\x12CompleteJobRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x12\n" +
