@@ -50,14 +50,24 @@ func reservedVariables(t *work.Task, scratch string) map[string]string {
 	return map[string]string{
 		"ACQUIRED_JOB": t.Id, "ACQUIRED_RUN": cli.Number(uint64(t.Run)), "ACQUIRED_RUN_TOKEN": token, "ACQUIRED_TOKEN": token,
 		"ACQUIRED_ARRAY": t.Array, "ACQUIRED_TASK": task, "ACQUIRED_SCRATCH": scratch,
+		sbatch.NumberVariable: formatNumber(t.Number), sbatch.ArrayNumberVariable: formatNumber(t.ArrayNumber),
 		"ACQUIRED_CORES": cli.Number(wholeCores(t)), "ACQUIRED_GPUS": cli.Number(uint64(t.Size.GetGpus())), "ACQUIRED_MEMORY_MIB": cli.Number(t.Size.GetMemoryMib()),
 	}
+}
+
+// formatNumber returns the number of a job or an array, or "" if it has none.
+func formatNumber(number uint32) string {
+	if number == 0 {
+		return ""
+	}
+	return cli.Number(uint64(number))
 }
 
 // slurmRun describes a run to a script that was written for Slurm.
 func (r *runner) slurmRun(t *work.Task, a account, directory string) sbatch.Run {
 	run := sbatch.Run{
-		Job: sbatch.JobID(t.Id, t.Script), Array: t.Array, Task: cli.Number(t.Task), Restarts: uint64(max(t.Run, 1) - 1),
+		Job: sbatch.JobID(t.Id, formatNumber(t.Number), t.Script), Array: cmp.Or(formatNumber(t.ArrayNumber), t.Array),
+		Task: cli.Number(t.Task), Restarts: uint64(max(t.Run, 1) - 1),
 		Directory: directory, Host: r.home.Host, Queue: t.Queue,
 		User:  cmp.Or(a.variables["USER"], t.UnixName, filepath.Base(t.Submitter)),
 		Cores: wholeCores(t), MemoryMiB: t.Size.GetMemoryMib(), GPUs: uint64(t.Size.GetGpus()),
@@ -66,7 +76,8 @@ func (r *runner) slurmRun(t *work.Task, a account, directory string) sbatch.Run 
 		return run
 	}
 	// A task from a partner cluster arrives as a single job with these variables.
-	run.Array, run.Task = jobVariable(t, "ACQUIRED_ARRAY"), jobVariable(t, "ACQUIRED_TASK")
+	run.Array = cmp.Or(jobVariable(t, sbatch.ArrayNumberVariable), jobVariable(t, "ACQUIRED_ARRAY"))
+	run.Task = jobVariable(t, "ACQUIRED_TASK")
 	if strings.Trim(run.Array+run.Task, "0123456789.") != "" {
 		run.Array, run.Task = "", ""
 	}

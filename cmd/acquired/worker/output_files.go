@@ -61,7 +61,9 @@ func (o *outputFiles) add(pattern string, streams supervisor.Selection) error {
 	}
 	if pattern != "" {
 		// Only the first run truncates the file, and only if tasks do not share it and the job has not asked to append.
-		replace := o.task.Run == 1 && !o.run.SharesFile(pattern) && jobVariable(o.task, sbatch.OpenModeVariable) != "append"
+		// A file that already has the job's number in its name is the log of another job, perhaps of a real Slurm.
+		mayBeOfOthers := o.run.SharesFile(pattern) || o.run.NamesJob(pattern)
+		replace := o.task.Run == 1 && !mayBeOfOthers && jobVariable(o.task, sbatch.OpenModeVariable) != "append"
 		err := o.open(o.run.FileName(pattern), replace, streams)
 		if err == nil {
 			return nil

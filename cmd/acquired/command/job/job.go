@@ -205,6 +205,9 @@ func printJob(w io.Writer, j *pb.JobDescription, failedTasks string) {
 		}
 	}
 	row("id", j.Id)
+	if j.Number != 0 {
+		row("number", cli.Number(uint64(j.Number)))
+	}
 	row("task", j.Task)
 	row("name", j.Name)
 	row("queue", j.Queue)

@@ -68,7 +68,7 @@ const squeueTimeout = time.Minute
 // no job or no limit.
 func slurmJobEnd(ctx context.Context) (time.Time, error) {
 	id := os.Getenv("SLURM_JOB_ID")
-	if id == "" || id == sbatch.JobNumber(os.Getenv("ACQUIRED_JOB")) { // our own worker has set it
+	if id == "" || id == sbatch.JobNumber(os.Getenv("ACQUIRED_JOB"), os.Getenv(sbatch.NumberVariable)) { // our own worker has set it
 		return time.Time{}, nil
 	}
 	end := os.Getenv("SLURM_JOB_END_TIME") // older releases of Slurm do not set it

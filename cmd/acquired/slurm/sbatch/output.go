@@ -66,6 +66,13 @@ func (r Run) DefaultFile() string {
 	return r.FileName("slurm-%j.out")
 }
 
+// NamesJob reports whether a file name contains the number of the job or its array.
+func (r Run) NamesJob(pattern string) bool {
+	other := r
+	other.Job, other.Array = "other", "other"
+	return r.FileName(pattern) != other.FileName(pattern)
+}
+
 // SharesFile reports whether other tasks of the array get the same file name.
 func (r Run) SharesFile(pattern string) bool {
 	other := r

@@ -127,7 +127,7 @@ func TestOnlySafeVariablesAreSet(t *testing.T) {
 	t.Parallel()
 	spec := &pb.JobSpec{Command: []string{"bin/fit.sh"}, Array: "0-95:10%2", Tags: []*pb.Metadatum{{Key: sbatch.HostTag, Value: "login1"}}}
 	run := sbatch.Run{
-		Job: sbatch.JobNumber("9.4"), Array: "7.1", Task: "20", Directory: "/study", Host: "n1", User: "ada", Queue: "/queue/short",
+		Job: sbatch.JobNumber("9.4", ""), Array: "7.1", Task: "20", Directory: "/study", Host: "n1", User: "ada", Queue: "/queue/short",
 		Cores: 4, MemoryMiB: 4096, GPUs: 2, Restarts: 1, Submission: sbatch.SubmissionOf(spec),
 	}
 	want := map[string]string{

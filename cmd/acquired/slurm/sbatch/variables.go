@@ -8,7 +8,7 @@ import (
 
 // Run describes a run of a script. Array and Task are empty unless it is a task of an array.
 type Run struct {
-	// Job is the result of JobID.
+	// Job is the result of JobID. Array is the array's number, or its id if it has none.
 	Job, Array, Task       string
 	Directory, Host, User  string
 	Queue                  string
@@ -18,7 +18,7 @@ type Run struct {
 	Submission Submission
 }
 
-// Variables returns the Slurm environment variables of a run. Every task of an array gets the array's id and its own
+// Variables returns the Slurm environment variables of a run. Every task of an array gets the array's number and its own
 // index. A script with #SBATCH lines also gets all other variables that are safe to set.
 //
 // The following are never set, because programs would then expect a real Slurm allocation:
@@ -78,10 +78,16 @@ func Variables(script []byte, run Run) map[string]string {
 	return variables
 }
 
+// The variables in which every run gets the numbers of its job and its array, if they have any.
+const (
+	NumberVariable      = "ACQUIRED_JOB_NUMBER"
+	ArrayNumberVariable = "ACQUIRED_ARRAY_NUMBER"
+)
+
 // JobID returns the id of a job or task as its script sees it: a number if it has #SBATCH lines.
-func JobID(id string, script []byte) string {
+func JobID(id, number string, script []byte) string {
 	if HasDirectives(script) {
-		return JobNumber(id)
+		return JobNumber(id, number)
 	}
 	return id
 }
@@ -90,8 +96,13 @@ func JobID(id string, script []byte) string {
 // scripts derive seeds and ports from a remainder, as in $((SLURM_JOB_ID % 10000)).
 const numbersPerIndex = 100_003
 
-// JobNumber returns an id of the form INDEX.COUNTER as a plain number, with which scripts can calculate.
-func JobNumber(id string) string {
+// JobNumber returns the number that the cluster gave a job. For a job from before format 11, that is empty, and it
+// derives one from the id INDEX.COUNTER, as the workers of that time did: a job's later runs must see the same number.
+// The cluster gives no other job a number that could be derived in this way.
+func JobNumber(id, number string) string {
+	if number != "" {
+		return number
+	}
 	before, after, _ := strings.Cut(id, ".")
 	index, _ := strconv.ParseUint(before, 10, 64) // the cluster issues only valid ids
 	counter, _ := strconv.ParseUint(after, 10, 32)

@@ -14,7 +14,7 @@ func TestJobNumbersDifferInTheirRemainders(t *testing.T) {
 		seeds := make(map[uint64]string)
 		for index := range 100 {
 			id := fmt.Sprintf("%d.3", 81234+index)
-			number, err := strconv.ParseUint(sbatch.JobNumber(id), 10, 64)
+			number, err := strconv.ParseUint(sbatch.JobNumber(id, ""), 10, 64)
 			if err != nil {
 				t.Fatal(err)
 			}

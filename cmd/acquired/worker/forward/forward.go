@@ -218,6 +218,9 @@ func (f *Forwarder) specFor(t *work.Task, local *pb.JobDescription, attempt int)
 		environment = append(environment, &pb.Metadatum{Key: "ACQUIRED_TASK", Value: strconv.FormatUint(t.Task, 10)},
 			&pb.Metadatum{Key: "ACQUIRED_ARRAY", Value: t.Array})
 	}
+	if t.ArrayNumber != 0 {
+		environment = append(environment, &pb.Metadatum{Key: sbatch.ArrayNumberVariable, Value: strconv.FormatUint(uint64(t.ArrayNumber), 10)})
+	}
 	tags := []*pb.Metadatum{{Key: queueTag, Value: tagValue(t.Queue)}, {Key: jobTag, Value: t.Id}}
 	if sbatch.HasDirectives(t.Script) {
 		tags = append(tags, sbatch.SubmissionOf(local.Spec).Tags()...)

@@ -205,7 +205,7 @@ func TestForwarder(t *testing.T) {
 
 		array := s.submit(&pb.JobSpec{Array: "7"})
 		s.must(s.Job.Requeue(ctx, &pb.RequeueJobsRequest{Ids: []string{s.after(time.Second, array+":7").Id}}))
-		if j := s.after(20*time.Second, array+":7"); j.Outcome != "succeeded" || j.Output != "ACQUIRED_TASK=7 ACQUIRED_ARRAY="+array+" " {
+		if j := s.after(20*time.Second, array+":7"); j.Outcome != "succeeded" || j.Output != "ACQUIRED_TASK=7 ACQUIRED_ARRAY="+array+" ACQUIRED_ARRAY_NUMBER=1 " {
 			t.Errorf("the requeued task is %v", j)
 		}
 
