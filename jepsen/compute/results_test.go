@@ -160,7 +160,7 @@ func testResultsSurviveFaults(t *testing.T, setupName string) {
 		w.runScript(n, places[n%len(places)], faults[w.random.IntN(len(faults))])
 	}
 	poll.Until(t, "no run has left files", func() bool { // a worker that is killed may leave an empty workspace for a minute
-		left, _ := filepath.Glob(filepath.Join(w.scratch, "*", "*", "*"))
+		left, _ := filepath.Glob(filepath.Join(w.scratch, "acquired-run-*", "*", "*"))
 		return len(left) == 0
 	})
 	t.Logf("%d points in a run, %d workers ended, %d runs paid; %v", w.points, w.kills, w.paidRuns(), w.met)

@@ -17,6 +17,8 @@ const (
 	minFree = 64 << 20
 	// Below nearlyNothing bytes, writes have probably failed.
 	nearlyNothing = 16 << 10
+	// blockSize is the unit of a file's Blocks.
+	blockSize = 512
 	// measureEvery is how often the size of a job's files is checked, unless that takes long.
 	measureEvery = time.Second
 )
@@ -50,6 +52,14 @@ func spareBytes(directory string) uint64 {
 		return math.MaxInt64
 	}
 	return free - min(free, minFree, total/20)
+}
+
+// makeRoom deletes kept files of earlier runs, if that lets the worker write so many bytes and stay in service.
+func (r *runner) makeRoom(bytes uint64) {
+	free, total := space(r.parent())
+	if needed := bytes + min(minFree, total/20); total > 0 && free < needed {
+		r.unstored.release(needed - free)
+	}
 }
 
 func isFull(directory string) bool {
@@ -101,7 +111,6 @@ func (w *workspace) usedByJob() uint64 {
 
 // diskUsage returns the bytes that a tree takes on the disk. It counts a file with several names once.
 func diskUsage(top string) (bytes uint64) {
-	const blockSize = 512
 	counted := make(map[uint64]bool)
 	_ = filepath.WalkDir(top, func(_ string, entry fs.DirEntry, err error) error {
 		if err != nil { // files come and go

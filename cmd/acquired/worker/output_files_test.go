@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/proto"
 
+	"acquired/cmd/acquired/slurm/sbatch"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -56,6 +58,43 @@ func TestOutputFiles(t *testing.T) {
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", test.name, diff)
 		}
+	}
+}
+
+func TestSlurmScriptsSeeTheClustersNumbers(t *testing.T) {
+	t.Parallel()
+	r := testRunner(t, Config{})
+	forwarded := []*pb.Metadatum{{Key: "ACQUIRED_TASK", Value: "3"}, {Key: "ACQUIRED_ARRAY", Value: "5.1"}, {Key: "ACQUIRED_ARRAY_NUMBER", Value: "9"}}
+	for name, test := range map[string]struct {
+		job        *pb.TakenJob
+		file, want string
+	}{
+		"a job":               {&pb.TakenJob{Number: 12}, "slurm-12.out", "12 "},
+		"a task":              {&pb.TakenJob{Number: 12, Array: "6.1", ArrayNumber: 11, Task: 3}, "slurm-11_3.out", "12 11"},
+		"a forwarded task":    {&pb.TakenJob{Number: 12, Environment: forwarded}, "slurm-9_3.out", "12 9"},
+		"a task of format 10": {&pb.TakenJob{Array: "6.1", Task: 3}, "slurm-6.1_3.out", "700022 6.1"},
+	} {
+		task := newTask()
+		proto.Merge(task.TakenJob, test.job)
+		task.Script = []byte("#SBATCH -t 1")
+		run := r.slurmRun(task, account{}, "")
+		variables := sbatch.Variables(task.Script, run)
+		if got := variables["SLURM_JOB_ID"] + " " + variables["SLURM_ARRAY_JOB_ID"]; got != test.want || run.DefaultFile() != test.file {
+			t.Errorf("%s sees %q and writes %s, want %q and %s", name, got, run.DefaultFile(), test.want, test.file)
+		}
+	}
+}
+
+// Small numbers also occur in the logs that a real Slurm has left in a directory.
+func TestTheLogOfAnotherJobWithTheSameNumberIsNotReplaced(t *testing.T) {
+	t.Parallel()
+	task := newTask("printf", "new")
+	task.Directory, task.Run, task.Array, task.ArrayNumber, task.Task = t.TempDir(), 1, "6.1", 11, 3
+	task.Environment = []*pb.Metadatum{{Key: "ACQUIRED_STDOUT", Value: "fit%A_%a"}}
+	log := filepath.Join(task.Directory, "fit11_3")
+	mustSucceed(t, os.WriteFile(log, []byte("old "), 0o600), testRunner(t, Config{}).run(t.Context(), task))
+	if got, err := os.ReadFile(log); string(got) != "old new" {
+		t.Errorf("the file has %q (%v)", got, err)
 	}
 }
 

@@ -47,6 +47,8 @@ type runner struct {
 	stager
 	jobs    pb.JobClient
 	backlog backlog
+	// unstored has the files that successful runs did not store.
+	unstored *unstoredRuns
 	// home says whose workspaces are this worker's.
 	home home
 	// principal is the worker's.
@@ -81,6 +83,7 @@ func (r *runner) healthy() error {
 			return fmt.Errorf("the worker's command: %w", err)
 		}
 	}
+	r.makeRoom(0)
 	w, err := newWorkspace(r.parent(), r.home, "probe", nil)
 	if err == nil {
 		err = cmp.Or(w.remove(), checkSpace(r.parent()))
@@ -156,7 +159,11 @@ func (r *runner) runPrepared(ctx context.Context, t *work.Task, w *workspace, a 
 	// Store the results unless the worker has lost the run, or is shutting down and the run did not succeed.
 	mustStore := t.Results != nil && cause != work.ErrLost && (cause != work.ErrEnding || r.resultOf(t, &e, cause) == nil)
 	if mustStore || t.Results == nil && r.mayLeaveResults(t, w) {
-		e.settleStrays(t, w, a, staged)
+		left := e.settleStrays(t, w, a, staged)
+		if r.resultOf(t, &e, cause) == nil {
+			e.noteLosses(r.keepUnstored(t, w, a, left)...)
+		}
+		e.noteLosses(describeDeleted(t, left)...)
 	}
 	result = r.resultOf(t, &e, cause)
 	t.Tail = withNotes(string(e.Stderr), slices.Concat(e.notes, r.problems(t, &e))...)
@@ -203,7 +210,7 @@ func (r *runner) prepare(ctx context.Context, t *work.Task, w *workspace) error 
 	if err := r.checkOutput(ctx, t); err != nil {
 		return err
 	}
-	return r.stageIn(ctx, t, w, r.scratchSize)
+	return r.stageIn(ctx, t, w, r.scratchSize, r.makeRoom)
 }
 
 // refusal is an error that keeps a job from starting, and that a retry would hit again.
@@ -274,9 +281,15 @@ type execution struct {
 	streamsAreCut, overLimit bool
 }
 
-func (e *execution) settleStrays(t *work.Task, w *workspace, a account, staged fileSet) {
+// settleStrays adds the strays that count as results to "out", and returns the others, by directory.
+func (e *execution) settleStrays(t *work.Task, w *workspace, a account, staged fileSet) (left []*strays) {
 	err := asUser(a.user, func() error {
-		stored, losses, lost := w.settleStrays(t, staged)
+		inScratch := findStrays(w.scratch(), staged)
+		stored, losses, lost := inScratch.settle(t, staged)
+		left = append(left, inScratch)
+		if a.isTemporary {
+			left = append(left, w.findHomeStrays(t))
+		}
 		e.notes = append(e.notes, stored...)
 		e.noteLosses(losses...)
 		if errors.Is(lost, errRemovedInputs) && failureOf(e.Result, nil) != nil {
@@ -288,6 +301,7 @@ func (e *execution) settleStrays(t *work.Task, w *workspace, a account, staged f
 	if err != nil && t.Results != nil {
 		e.noteLosses("cannot list the files that are deleted with the scratch directory: " + err.Error())
 	}
+	return left
 }
 
 func (e *execution) unsavedNotes() []string {
@@ -339,6 +353,9 @@ func (r *runner) execute(ctx context.Context, t *work.Task, w *workspace, a acco
 	var replace map[string]string
 	if err == nil && a.isTemporary && t.Image != "" {
 		replace, err = nameTemporaryUser(w, a.user.Uid)
+	}
+	if err == nil && a.isTemporary {
+		err = os.Mkdir(w.userHome(), 0o700)
 	}
 	if err = cmp.Or(err, w.handOver(a.user)); err != nil {
 		return e, &work.WorkerError{Err: fmt.Errorf("scratch directory: %w", err)}
@@ -411,7 +428,7 @@ func (r *runner) environmentFor(t *work.Task, w *workspace, a account, gpus []st
 		defaults["ACQUIRED_HOME"] = filepath.Join(w.job(), "home")
 	}
 	if a.isTemporary {
-		defaults["HOME"] = w.tmp()
+		defaults["HOME"] = w.userHome()
 	}
 	if r.hasPrivateTmp() {
 		defaults["TMPDIR"] = w.tmp()

@@ -46,8 +46,8 @@ func (s *stager) checkOutput(ctx context.Context, t *work.Task) error {
 }
 
 // stageIn downloads the inputs and the image, which may have up to room bytes together unless that is 0.
-// Nobody else can reach the workspace yet.
-func (s *stager) stageIn(ctx context.Context, t *work.Task, w *workspace, room uint64) error {
+// It calls makeRoom with the size of each. Nobody else can reach the workspace yet.
+func (s *stager) stageIn(ctx context.Context, t *work.Task, w *workspace, room uint64, makeRoom func(bytes uint64)) error {
 	if t.Results != nil {
 		if err := os.Mkdir(w.results(t), 0o700); err != nil {
 			return err
@@ -67,6 +67,7 @@ func (s *stager) stageIn(ctx context.Context, t *work.Task, w *workspace, room u
 		if size += top.GetSize(); room > 0 && size > room {
 			return refusal{fmt.Errorf("input %s takes the total size of the inputs over the worker's scratch limit of %d MiB", file.Path, room>>20)}
 		}
+		makeRoom(top.GetSize())
 		if spare := spareBytes(w.root); top.GetSize() > spare { // another worker may have more
 			return &work.Postponed{Err: fmt.Errorf("not enough space on the worker: %s needs %d MiB, but only %d MiB are available", file.Path, top.GetSize()>>20, spare>>20)}
 		}

@@ -18,30 +18,65 @@ import (
 // strays are the files that a run created or changed in its scratch directory, outside "out". They may be
 // temporary, large or confidential, so they are stored only if "out" links to them or has no file.
 type strays struct {
-	scratch string
+	// origin is the directory as the worker created it, and scratch is where that name leads.
+	origin, scratch string
+	// shownAs precedes the names in the job's log.
+	shownAs string
 	files   fileSet
 	// names are those of all regular ones, and of the regular files in "out", sorted.
 	names []string
 }
 
-// settleStrays adds the strays that count as results to "out". It returns notes on the strays that are stored, and
-// notes on the strays that are lost. An error means that results are lost. Call it as the job's user.
-func (w *workspace) settleStrays(t *work.Task, staged fileSet) (stored, losses []string, lost error) {
-	scratch, err := filepath.EvalSymlinks(w.scratch())
+// findStrays lists the files in a directory that differ from those that were staged. Call it as the job's user.
+func findStrays(directory string, staged fileSet) *strays {
+	s := &strays{origin: directory, files: make(fileSet)}
+	resolved, err := filepath.EvalSymlinks(directory)
 	if err != nil {
-		return nil, nil, nil // the job removed it
+		return s // the job removed it
 	}
-	s := &strays{scratch: scratch}
+	s.scratch = resolved
 	s.files, _ = survey(s.scratch) // what cannot be read is listed too
 	s.files.take(func(name string, stamp fileStamp) bool {
-		return name == t.Results.GetName() || stamp.kind != fs.ModeIrregular && stamp.hasSameContent(staged[name])
+		return stamp.kind != fs.ModeIrregular && stamp.hasSameContent(staged[name])
 	})
+	return s
+}
+
+// findHomeStrays lists the files in a temporary user's HOME, except for those of tools and of results. Call it as that
+// user.
+func (w *workspace) findHomeStrays(t *work.Task) *strays {
+	if _, err := os.Readlink(w.userHome()); err == nil {
+		return &strays{origin: w.userHome()} // the job replaced it, and the files behind the link are not deleted
+	}
+	s := findStrays(w.userHome(), nil)
+	s.shownAs = "~/"
+	s.listNames()
+	var results string
+	if t.Results != nil {
+		results, _ = filepath.EvalSymlinks(w.results(t)) // the job may have removed it, or linked it to HOME
+	}
+	s.files.take(func(name string, stamp fileStamp) bool {
+		isResult := results != "" && strings.HasPrefix(filepath.Join(s.scratch, name), results+"/")
+		return isResult || !mayHaveData(name, stamp) || s.isToolFile(name)
+	})
+	return s
+}
+
+// settle adds the strays that count as results to "out", and leaves the others in s.files. It returns notes on the
+// strays that are stored, and notes on other losses. An error means that results are lost. Call it as the job's user.
+func (s *strays) settle(t *work.Task, staged fileSet) (stored, losses []string, lost error) {
+	if s.scratch == "" {
+		return nil, nil, nil
+	}
+	delete(s.files, t.Results.GetName())
+	s.listNames()
 	if t.Results == nil {
-		return nil, s.reportDeleted(), nil
+		s.dropWithoutData()
+		return nil, nil, nil
 	}
 	out := s.resolve(t.Results.Name)
-	if info, err := os.Lstat(filepath.Join(scratch, out)); err == nil && info.IsDir() {
-		_ = os.Chmod(filepath.Join(scratch, out), 0o700) // the job may have made it read-only
+	if info, err := os.Lstat(filepath.Join(s.scratch, out)); err == nil && info.IsDir() {
+		_ = os.Chmod(filepath.Join(s.scratch, out), 0o700) // the job may have made it read-only
 	}
 	results := s.takeResults(out)
 	hasLinked := s.keepLinked(out, results)
@@ -57,11 +92,36 @@ func (w *workspace) settleStrays(t *work.Task, staged fileSet) (stored, losses [
 		losses = append(losses, "nothing outside out/ is stored, because "+barred.Error())
 	}
 	empty := results.take(func(_ string, stamp fileStamp) bool { return stamp.kind.IsDir() })
-	return kept.notes("counted as results, because the job left no file in out/", ""), slices.Concat(
-		losses,
-		s.files.notes("deleted with the scratch directory (to keep them, move them to out/)", ""),
-		empty.notes("empty directories were not stored", t.Results.Name),
-	), lost
+	losses = append(losses, empty.notes("empty directories were not stored", t.Results.Name)...)
+	return kept.notes("counted as results, because the job left no file in out/", ""), losses, lost
+}
+
+// describeDeleted returns a note on the strays that were neither stored nor kept.
+func describeDeleted(t *work.Task, left []*strays) []string {
+	deleted := make(fileSet)
+	for _, s := range left {
+		for name, stamp := range s.files {
+			deleted[s.shownAs+name] = stamp
+		}
+	}
+	if t.Results == nil {
+		return deleted.notes("deleted with the scratch directory, because the job has no --out", "")
+	}
+	return deleted.notes("deleted with the scratch directory (to keep them, move them to out/)", "")
+}
+
+// isWorthKeeping reports whether a stray may be a result.
+func (s *strays) isWorthKeeping(name string) bool {
+	return s.files[name].kind.IsRegular() && !s.isToolFile(name)
+}
+
+func (s *strays) hasWorthKeeping() bool {
+	for name := range s.files {
+		if s.isWorthKeeping(name) {
+			return true
+		}
+	}
+	return false
 }
 
 // errRemovedInputs fails a run that would otherwise succeed.
@@ -113,23 +173,28 @@ func mayHaveData(_ string, stamp fileStamp) bool {
 	return stamp.kind.IsRegular() || stamp.kind == fs.ModeIrregular
 }
 
-// reportDeleted is settleStrays for a job without an output folder.
-func (s *strays) reportDeleted() []string {
+// dropWithoutData forgets the strays whose deletion loses nothing, such as empty directories.
+func (s *strays) dropWithoutData() {
 	s.files.take(func(name string, stamp fileStamp) bool {
 		linksToScratch := stamp.kind == fs.ModeSymlink && s.resolve(name) != name
 		return !mayHaveData(name, stamp) && !linksToScratch
 	})
-	return s.files.notes("deleted with the scratch directory, because the job has no --out", "")
 }
 
-// takeResults removes the files in "out" from s.files, and returns them by their names relative to "out". It also fills
-// s.names.
-func (s *strays) takeResults(out string) fileSet {
-	results := make(fileSet)
+// listNames fills s.names.
+func (s *strays) listNames() {
 	for name, stamp := range s.files {
 		if stamp.kind.IsRegular() {
 			s.names = append(s.names, name)
 		}
+	}
+	slices.Sort(s.names)
+}
+
+// takeResults removes the files in "out" from s.files, and returns them by their names relative to "out".
+func (s *strays) takeResults(out string) fileSet {
+	results := make(fileSet)
+	for name, stamp := range s.files {
 		switch below, isResult := strings.CutPrefix(name, out+"/"); {
 		case isResult:
 			results[below] = stamp
@@ -138,7 +203,6 @@ func (s *strays) takeResults(out string) fileSet {
 			delete(s.files, name)
 		}
 	}
-	slices.Sort(s.names)
 	return results
 }
 

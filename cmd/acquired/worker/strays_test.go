@@ -31,7 +31,7 @@ func TestLevelsDecideWhetherStraysAreStored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		kept, losses, err := w.settleStrays(task, nil)
+		kept, losses, err := findStrays(w.scratch(), nil).settle(task, nil)
 		notes := append(kept, losses...)
 		isStored := exists(filepath.Join(w.results(task), "table"))
 		if err != nil || isStored != (test.want == stored) || !strings.Contains(strings.Join(notes, " "), test.want) {

@@ -162,7 +162,7 @@ func removePublicFiles(id uint32) {
 func nameTemporaryUser(w *workspace, id uint32) (map[string]string, error) {
 	replace := make(map[string]string)
 	for name, entry := range map[string]string{
-		"/etc/passwd": fmt.Sprintf("job%d:x:%[1]d:%[1]d::%s:/bin/sh\n", id, w.tmp()),
+		"/etc/passwd": fmt.Sprintf("job%d:x:%[1]d:%[1]d::%s:/bin/sh\n", id, w.userHome()),
 		"/etc/group":  fmt.Sprintf("job%d:x:%[1]d:\n", id),
 	} {
 		entries, err := os.ReadFile(name)

@@ -72,8 +72,11 @@ func Run(ctx context.Context, config Config, connect func(context.Context) (Conn
 	if err != nil {
 		return err
 	}
-	r.log = log
+	r.log, r.unstored.log = log, log
 	left := r.sweep()
+	expiring, stopExpiring := context.WithCancel(ctx)
+	defer stopExpiring()
+	go r.unstored.expireUntilDone(expiring)
 	w := work.Worker{Queues: config.Queues, Host: config.Host, Size: config.Size, Lease: config.Lease, Grace: config.Grace, Until: config.Until, Healthy: r.healthy, Log: log}
 	if config.State != "" {
 		file, before, err := openState(config.State)
@@ -191,6 +194,9 @@ func newRunner(config Config) (r *runner, err error) {
 		if err != nil {
 			return nil, cli.Usage("--logs: %w", err)
 		}
+	}
+	if r.unstored, err = newUnstoredRuns(r.parent(), r.log); err != nil {
+		return nil, err
 	}
 	// A full disk is no reason to exit: it may be full of leftovers, or of results that wait to be stored.
 	if err := r.healthy(); err != nil && !errors.Is(err, syscall.ENOSPC) {

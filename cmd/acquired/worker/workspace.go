@@ -35,6 +35,9 @@ func (w *workspace) script() string  { return filepath.Join(w.job(), "script") }
 func (w *workspace) image() string   { return filepath.Join(w.job(), "image") }
 func (w *workspace) tmp() string     { return filepath.Join(w.job(), "tmp") }
 
+// userHome is the HOME of a temporary user.
+func (w *workspace) userHome() string { return filepath.Join(w.job(), "home") }
+
 func (w *workspace) results(t *work.Task) string { return filepath.Join(w.scratch(), t.Results.Name) }
 
 func (w *workspace) log() string       { return filepath.Join(w.root, "log") }
@@ -137,11 +140,15 @@ func removeTree(top string) error {
 // directoryFor returns the directory in which a job starts, or "" for the worker's own directory. A plain command
 // starts in the worker's directory, unless the worker has --scratch or gives jobs private temporary directories.
 func (r *runner) directoryFor(t *work.Task, w *workspace) string {
-	isPlain := len(t.Script) == 0 && t.Image == "" && len(t.Inputs) == 0 && t.Results == nil
-	if t.Directory != "" || isPlain && r.scratch == "" && !r.hasPrivateTmp() {
+	if t.Directory != "" || isPlainCommand(t) && r.scratch == "" && !r.hasPrivateTmp() {
 		return t.Directory
 	}
 	return w.scratch()
+}
+
+// isPlainCommand reports whether a job has no script, image or files in drives.
+func isPlainCommand(t *work.Task) bool {
+	return len(t.Script) == 0 && t.Image == "" && len(t.Inputs) == 0 && t.Results == nil
 }
 
 // hasPrivateTmp reports whether each job has its own temporary directory.

@@ -19,7 +19,7 @@ import (
 // noOutput is the value of --out for a job whose files may be deleted.
 const noOutput = "none"
 
-const resultsNote = "Storing the files that the job writes to out/, and deleting the others; if out/ stays empty, storing its new and changed files, " +
+const resultsNote = "Storing the files that the job writes to out/, and no others; if out/ stays empty, storing its new and changed files, " +
 	"unless an input has higher security levels than the folder"
 
 // checkPlaceOfFiles requires a job to have exactly one place for its files.
@@ -31,7 +31,7 @@ func (f *specFlags) checkPlaceOfFiles(cmd *cobra.Command) error {
 	// A step of Snakemake changes to its workflow's directory by itself.
 	isScript := len(spec.Script) > 0 && !isSnakemakeStep(spec.Script)
 	startsInScratch := isScript || len(spec.Inputs) > 0 || spec.Image != ""
-	if startsInScratch && spec.Output == "" && !f.discardsFiles {
+	if startsInScratch && spec.Output == "" && !spec.DiscardFiles {
 		err := cli.Usage("the job would start in a directory that is deleted afterwards: give --chdir or --out")
 		return cli.WithHint(err, "--chdir . works in this directory, --out FOLDER stores its files in a drive, and --out none deletes them")
 	}

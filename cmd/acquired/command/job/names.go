@@ -183,6 +183,10 @@ func resolveDependencies(ctx context.Context, c *client.Client, spec *pb.JobSpec
 func submitNamed(ctx context.Context, c *client.Client, f *specFlags, requestID string) (*pb.SubmitJobsResponse, error) {
 	req := &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{f.spec}}
 	res, err := c.Job.Submit(client.WithRequestID(ctx, requestID), req)
+	if f.spec.DiscardFiles && fault.IsUnsupported(err) { // below format 11, workers infer --out none where they can
+		f.spec.DiscardFiles = false
+		res, err = c.Job.Submit(client.WithRequestID(ctx, requestID), req)
+	}
 	suffix := sha256.Sum256([]byte(requestID)) // the same when the request is repeated
 	switch {
 	case !isNameTaken(res, err):

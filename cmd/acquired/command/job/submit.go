@@ -42,8 +42,6 @@ type specFlags struct {
 	ignoreSbatch   bool
 	// outputEnv has the variables for #SBATCH --output and its like. They come before those of --env.
 	outputEnv []string
-	// discardsFiles is set by --out none.
-	discardsFiles bool
 }
 
 // conditions lists the outcomes that a job can require of a job that it depends on, with the flag for each.
@@ -69,7 +67,7 @@ var specVerb = cli.Verb{
 		"chdir=directory": "work in this directory of a shared file system, as in Slurm; it excludes --in and --out",
 		"image":           "run in this Apptainer image: a file or folder in a drive, or a path on the worker",
 		"in=inputs":       "a file or folder in a drive to copy into the job's directory; {task} is the task's number; may be repeated",
-		"out=output":      "a folder in a drive for the job's files in out/ (if there are none, its new and changed files) and its complete output; none keeps no files",
+		"out=output":      "a folder in a drive for the job's files in out/ (if there are none, its new and changed files) and its complete output; none deletes all its files",
 		"payer":           "the account that pays, instead of the payer of the project",
 		"start-after":     "the earliest start" + argtype.StartHelp, "start-by": "when the job expires if it has not started" + argtype.EndHelp + " (default: +30d)",
 	},
@@ -99,7 +97,7 @@ func specCommand(use string, do func(cmd *cobra.Command, f *specFlags) error) *c
 			}
 		}
 		if f.spec.Output == noOutput {
-			f.spec.Output, f.discardsFiles = "", true
+			f.spec.Output, f.spec.DiscardFiles = "", true
 		}
 		sbatch.NormalizeTasks(f.spec)
 		f.addScriptTags()
@@ -324,7 +322,8 @@ dependencies apply unless a flag overrides them. A COMMAND after -- must exist o
 
 With --chdir, the job works in that directory, and its output goes to slurm-ID.out there, or to the
 file of #SBATCH --output. Otherwise each run starts in a new directory. A run that succeeds stores its
-results in the --out folder, and any other run stores them in ID.partial.tar there.
+results in the --out folder, and any other run stores them in ID.partial.tar there. The worker keeps a
+successful run's other files for up to 7 days, unless you give --out none.
 
 With --wait, submit waits for the job, prints the end of its output, and exits with its status.`
 	cmd.Example = `  acquired job submit /queue/short --array 1-500%20 --time 10m --chdir . sweep.sh

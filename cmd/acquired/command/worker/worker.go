@@ -58,7 +58,8 @@ or reaches its time limit, all its processes get TERM, and KILL 30 seconds later
 When interrupted, the worker takes no more jobs. After --grace it stops the remaining ones and
 returns them to their queues. If the worker is killed, so are its jobs; they are requeued when its
 lease expires or, with --state, as soon as it restarts. Results that it could not store yet stay in
---scratch, and are stored when it starts again.`,
+--scratch, and are stored when it starts again. Files that a successful job wrote but did not store
+stay in acquired-unstored-UID there for up to 7 days, and take at most a tenth of the disk.`,
 		Example: `  acquired worker run /queue/short --uid-range 200000-200999 --cores 8 --memory 32G
   acquired worker run /queue/short --as-submitter --principal /workload/node7 --key /etc/acquired/node7.key
   acquired worker run /queue/thumbnails --cores 4 -- ./thumbnail`,

@@ -233,6 +233,7 @@ func (f *Forwarder) specFor(t *work.Task, local *pb.JobDescription, attempt int)
 		// The local cluster decides whether to try again.
 		Tries: 1, FailWhenLost: t.FailWhenLost, Size: t.Size, TimeLimitSeconds: t.TimeLimitSeconds, Levels: t.Levels,
 		Command: t.Command, Environment: environment, Payload: t.Payload, Script: t.Script, Directory: t.Directory, Image: t.Image,
+		DiscardFiles: t.DiscardFiles,
 	}
 }
 

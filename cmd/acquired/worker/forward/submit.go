@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"acquired/client"
 	"acquired/client/work"
 	pb "acquired/proto/acquired/v1"
@@ -90,11 +92,22 @@ func (f *Forwarder) submitOnce(ctx context.Context, spec *pb.JobSpec) (id string
 	if err := f.checkPrice(ctx, spec); err != nil {
 		return "", err
 	}
-	submitted, err := retry(ctx, f.Partner.Job.Submit, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}})
+	submitted, err := retry(ctx, f.submitToAnyFormat, spec)
 	if err != nil {
 		return "", err
 	}
 	return submitted.Jobs[0].Id, nil
+}
+
+// submitToAnyFormat leaves out discard_files if the partner is still at format 10, which does not have it.
+func (f *Forwarder) submitToAnyFormat(ctx context.Context, spec *pb.JobSpec, options ...grpc.CallOption) (*pb.SubmitJobsResponse, error) {
+	req := &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}}
+	res, err := f.Partner.Job.Submit(ctx, req, options...)
+	if spec.DiscardFiles && fault.IsUnsupported(err) {
+		spec.DiscardFiles = false
+		return f.Partner.Job.Submit(ctx, req, options...)
+	}
+	return res, err
 }
 
 // exceedsFunds reports whether a job costs more than our account would have without any reservation.
