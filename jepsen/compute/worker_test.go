@@ -34,7 +34,7 @@ func TestWorkerAndFiles(t *testing.T) {
 	}{
 		{"chdir", testChdir}, {"unsuccessful runs", testUnsuccessfulRuns}, {"own results", testOwnResults}, {"links", testLinks},
 		{"frozen worker", testFrozenWorker}, {"full directory", testFullDirectory},
-		{"limits", testLimits}, {"free failures", testFreeFailures}, {"full disk", testFullDisk},
+		{"limits", testLimits}, {"free failures", testFreeFailures}, {"full disk", testFullDisk}, {"room for inputs", testRoomForInputs},
 		{"former member", testFormerMember}, {"diverted results", testDivertedResults}, {"stuck results", testStuckResults},
 		{"as submitter", testAsSubmitter}, {"uid range", testUIDRange}, {"revoked submitter", testRevokedSubmitter},
 	} {
@@ -195,6 +195,15 @@ func testFullDisk(s *site) {
 	if stored := s.read(out); len(stored) > 0 || s.paidRuns() != paid {
 		s.t.Errorf("%d files were stored, and %d runs paid", len(stored), s.paidRuns()-paid)
 	}
+}
+
+// testRoomForInputs shows that the files which the worker keeps of earlier runs do not keep a job from starting.
+func testRoomForInputs(s *site) {
+	cmd, scratch := s.workerCommand()
+	start(s.t, inMountNamespace(s.t, cmd, "mount -t tmpfs -o size=4m tmpfs "+scratch))
+	s.wantEnd(s.submit(&pb.JobSpec{}, "head -c 350000 /dev/zero >result"), "succeeded", "can fetch them")
+	path := s.createDrive("room", map[string]string{"input": strings.Repeat("x", 3_750_000)})
+	s.wantEnd(s.submit(&pb.JobSpec{Inputs: []string{path + "/input"}}, "test -s input"), "succeeded", "")
 }
 
 // submitAs submits a shell script as a user.
