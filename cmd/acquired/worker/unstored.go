@@ -46,7 +46,11 @@ func mayKeepUnstored(t *work.Task) bool {
 // discardsFiles reports whether a job was submitted with --out none. A job without a number is from before format 11,
 // and cannot say so. But if it is more than a plain command, "job submit" has required --chdir or --out.
 func discardsFiles(t *work.Task) bool {
-	if t.DiscardFiles || t.Number != 0 {
+	submittedNumber := t.Number
+	if t.Array != "" { // a task gets its own number when it is created, which can be after the upgrade
+		submittedNumber = t.ArrayNumber
+	}
+	if t.DiscardFiles || submittedNumber != 0 {
 		return t.DiscardFiles
 	}
 	return !isPlainCommand(t) && t.Results == nil && t.Directory == ""

@@ -76,6 +76,12 @@ func TestWhichUnstoredFilesAreKept(t *testing.T) {
 		"a higher level":        {script: result, change: func(task *work.Task) { task.Levels = "none/moderate/none" }, deleted: `"result"`},
 		"a script":              {change: asScript, kept: "scratch/result"},
 		"a script of format 10": {change: func(task *work.Task) { asScript(task); task.Number = 0 }, deleted: `"result"`},
+		"a task": {
+			change: func(task *work.Task) { asScript(task); task.Array, task.ArrayNumber = "6.1", 4 }, kept: "scratch/result",
+		},
+		"a new task of an array of format 10": {
+			change: func(task *work.Task) { asScript(task); task.Array = "6.1" }, deleted: `"result"`,
+		},
 		"a command of format 10": {
 			script: result, change: func(task *work.Task) { task.Number = 0 }, kept: "scratch/result",
 		},
