@@ -35,10 +35,12 @@ func (a *Access) ObjectsToDestroy(req *pb.DestroyFileRequest) (found []Object, i
 		if s.top != nil {
 			c.addItem(s.top)
 		}
-		for _, trashed := range a.trashedFrom(&p, &s) {
-			for _, it := range trashed {
-				c.addItem(&it)
-			}
+		inTrash, err := a.trashedFrom(&p, &s)
+		if err != nil {
+			return nil, false, err
+		}
+		for _, trashed := range inTrash {
+			c.addItem(&trashed.item)
 		}
 	}
 	return c.found, !c.isFull(), nil

@@ -32,14 +32,15 @@
 // and op.go for the life of a file. The other files are named by topic:
 //
 //   - Drives and their records: create.go, mode.go, origin.go, tally.go
-//   - Paths and permissions: address.go, normalize.go, key_limit.go, run.go, former_member.go, former_drive.go
+//   - Paths and permissions: address.go, normalize.go, key_limit.go, run.go, former_member.go, former_drive.go, place.go
 //   - Changing files: edit.go, replace.go, lock.go, trash.go, prune.go
 //   - Recognizing an editor's save on a mount: save.go, vacated_name.go
 //   - Reading: read.go, browse.go, query.go
-//   - Sharing: share*.go, link.go
+//   - Sharing: share*.go, link.go, revived_link.go
 //   - Objects in the stores: object.go, garbage.go, repair.go, drain.go, moved_copy.go
 //   - Tiers and billing: tier.go, billing.go, admission.go, plan_use.go
 //   - Destroying data: destroy*.go, scope.go, stale_object.go
+//   - Requests for approval that name a file: target.go
 //   - Recovery after a restore: restore*.go, hold.go, lost.go, salvage.go
 //   - Expiry, auditing and history: expire.go, facts.go, history.go
 //   - Personal data, per-user limits and verification: personal.go, user_limits.go, verify.go

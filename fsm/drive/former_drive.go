@@ -7,25 +7,14 @@ import (
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
-	"acquired/proto/fault"
 )
 
 // A folder can become a drive with stricter rules, but what was removed from it earlier stays in the trash of the outer
 // drive. Such an item therefore also requires Read on its former drive: the one that now has its former path.
+// This also covers a drive that was created where a removed folder used to be, which no id in place.go leads to.
 
 // formerDriveFormat is the first format in which commands check the former drive. Queries always do.
 const formerDriveFormat = 10
-
-// checkMayRead requires Read on the drive that contains the last item of a chain, and on its former drive.
-func (a *Access) checkMayRead(d *drive, chain ancestorChain) error {
-	if err := a.checkPermission(command.Read, d.path); err != nil {
-		return err
-	}
-	if chain.inTrash() && !a.mayReadFormerDrive(d, chain.relativePath()) {
-		return fault.NotFound.New("the file is not in the trash of %s", d.path)
-	}
-	return nil
-}
 
 // mayReadFormerDrive reports whether the caller, who may Read d, may see what was removed from a path relative to d.
 func (a *Access) mayReadFormerDrive(d *drive, formerPath string) bool {

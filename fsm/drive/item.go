@@ -34,6 +34,12 @@ type item struct {
 
 	// removal is set only in a trash entry.
 	removal removal
+
+	// hasRemovals is set in a folder once a trash entry has recorded it, or a folder below it. It is never cleared.
+	hasRemovals bool
+	// written is the log index at which a file's current version last changed, or at which anything below a folder
+	// was last written or moved in. It is 0 if that has not happened since writtenFormat.
+	written uint64
 }
 
 // removal records where a trash entry came from, who removed it, and when it expires (due).
@@ -43,6 +49,8 @@ type removal struct {
 	path    string
 	by      tree.Ref
 	at, due int64
+	// folder is the id of the folder that contained the item. It is none before placeFormat.
+	folder command.ID
 }
 
 // pathSize is the depth and the length in bytes of a relative path. The length includes a slash after each name.
@@ -67,11 +75,16 @@ func (it *item) fields(f kv.Fields) kv.Fields {
 	} else {
 		f = f.With(it.current.contentFields)
 	}
-	if f.End(it.removal.id == none && !it.current.hasOptionalFields()) {
+	fitsFormat10 := it.removal.folder == none && !it.hasRemovals && it.written == 0
+	if f.End(it.removal.id == none && !it.current.hasOptionalFields() && fitsFormat10) {
 		return f
 	}
 	f = f.With(it.removal.id.Fields).Text(&it.removal.path).With(it.removal.by.Fields).Int(&it.removal.at, &it.removal.due)
-	return f.With(it.current.optionalFields)
+	f = it.current.optionalFields(f, fitsFormat10)
+	if f.End(fitsFormat10) {
+		return f
+	}
+	return f.With(it.removal.folder.Fields).Bool(&it.hasRemovals).Uint(&it.written)
 }
 
 type itemKey struct {
@@ -94,6 +107,20 @@ var (
 	trashByPath = kv.NewIndex(&Schema, items, "drive/trash_by_path", func(it item, add func(itemKey)) {
 		if it.removal.id != none {
 			add(itemKey{it.parent, strings.TrimSuffix(it.removal.path, "/")})
+		}
+	})
+
+	// trashByFolder indexes the trash entries of all drives by the folder and the name that they had.
+	trashByFolder = kv.NewIndex(&Schema, items, "drive/trash_by_folder", func(it item, add func(itemKey)) {
+		if it.removal.folder != none {
+			add(itemKey{it.removal.folder, baseName(it.removal.path)})
+		}
+	})
+
+	// foldersWithRemovals indexes folders by their parent, so that a search for trash entries reads no other items.
+	foldersWithRemovals = kv.NewIndex(&Schema, items, "drive/folder_with_removals", func(it item, add func(command.ID)) {
+		if it.hasRemovals {
+			add(it.parent)
 		}
 	})
 )
@@ -142,6 +169,17 @@ func loadChain(r kv.Reader, it item) ancestorChain {
 	return chain
 }
 
+// findItem returns the chain and the drive of the item with an id. ok is false if it is missing or being purged.
+func findItem(r kv.Reader, id command.ID) (chain ancestorChain, d drive, ok bool) {
+	it, ok := itemsByID.Find(r, id)
+	if !ok {
+		return nil, d, false
+	}
+	chain = loadChain(r, it)
+	d, ok = chain.driveOf(r)
+	return chain, d, ok
+}
+
 func (c ancestorChain) last() *item { return &c[len(c)-1] }
 
 // driveOf returns the drive that contains the item. ok is false if the item is being purged.
@@ -174,8 +212,8 @@ func (c ancestorChain) pathSize() (size pathSize) {
 	return size
 }
 
-// addToTallies adds change to the tallies of the last item and all its ancestors, updates their path bounds, and
-// stores them.
+// addToTallies adds change to the tallies of the last item and all its ancestors, updates their path bounds and
+// hasRemovals, and stores them.
 func (c ancestorChain) addToTallies(tx *command.Tx, change tally) {
 	kv.MeterOf(tx).Charge(len(c) * costOfLevel)
 	for i := len(c) - 1; i >= 0; i-- {
@@ -184,6 +222,7 @@ func (c ancestorChain) addToTallies(tx *command.Tx, change tally) {
 			child := c[i+1].below.plus(pathSizeOf(c[i+1].name))
 			c[i].below.depth = max(c[i].below.depth, child.depth)
 			c[i].below.length = max(c[i].below.length, child.length)
+			c[i].hasRemovals = c[i].hasRemovals || c[i+1].hasRemovals
 		}
 		items.Put(tx.Tx, c[i])
 	}

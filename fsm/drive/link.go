@@ -75,7 +75,7 @@ func (a *Access) Link(id string) (Link, error) {
 	if a.isRequester(&s) {
 		return linkOf(a.r, &s), a.require(&resolvedPath{drive: d}, s.permissions()...)
 	}
-	return linkOf(a.r, &s), a.checkMayBack(&s, &d)
+	return linkOf(a.r, &s), cmp.Or(a.checkMayBack(&s, &d), a.checkMayReadVersion(&d, s.version))
 }
 
 // linkRequesterFormat is the first format in which a link records who requested it.

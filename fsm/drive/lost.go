@@ -215,12 +215,26 @@ func (c *restoreComparison) newLostVersion(id command.ID) (lost lostVersion, ok 
 	} else if previous, ok := newestOlderVersion(c.Cluster, v.file); ok {
 		lost.created = max(lost.created, previous.replaced, mustVersion(c.Cluster, previous.version).created+1)
 	}
+	lost.audience = min(lost.audience, audienceOfOlderVersion(c.Cluster, &d, id))
 	if file.inTrash() {
 		lost.audience = min(lost.audience, forAdmins)
 	} else if d.shares > 0 {
 		lost.shares = c.sharesOf(file)
 	}
 	return lost, true
+}
+
+// audienceOfOlderVersion limits the audience of a version that was replaced in a drive other than d, which has its
+// file. A salvaged version no longer has that drive's protection, so it goes at most to administrators of the same project.
+func audienceOfOlderVersion(r kv.Reader, d *drive, id command.ID) audience {
+	replacedIn := driveOfReplacement(r, id)
+	if !d.isOtherThan(replacedIn) {
+		return forReaders
+	}
+	if other, exists := drives.Get(r, replacedIn); exists && other.project != d.project {
+		return forNobody
+	}
+	return forAdmins
 }
 
 // sharesOf returns a file's active read shares whose recipients a restore cannot change: links, and shares with

@@ -242,6 +242,7 @@ func (e *edit) createSalvaged(to *resolvedPath, v version) error {
 		return err
 	}
 	versions.Insert(e.tx.Tx, v)
+	folder.markWritten(e.tx)
 	folder.attach(e.tx, newFileItem(v), name)
 	return nil
 }
@@ -256,14 +257,13 @@ func (e *edit) addSalvaged(d *drive, chain ancestorChain, v version, mayBeCurren
 	e.markChanged(d)
 	v.file = file.id
 	versions.Insert(e.tx.Tx, v)
+	chain.markWritten(e.tx)
 	chain.addToTallies(e.tx, storageTally(v.tier, v.size))
 	if mayBeCurrent && v.created >= file.current.created {
 		makeCurrent(e.tx, d, chain, v)
 		return nil
 	}
-	older := olderVersion{key: olderVersionKey{file.id, e.tx.NewID()}, version: v.id, replaced: e.now}
-	older.due = reschedule(e.tx, versionTimer, v.id, 0, d.versionExpiry(e.now))
-	olderVersions.Insert(e.tx.Tx, older)
+	listAsOlder(e.tx, d, file.id, v.id)
 	return nil
 }
 

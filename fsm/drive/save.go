@@ -240,10 +240,14 @@ func (e *edit) mergeDraft(file, draft item) error {
 	e.markChanged(&d)
 
 	var contents []version
+	var fromOtherDrives []olderVersion
 	for _, older := range slices.Collect(olderVersionsOf(e.tx, draft.id, none)) {
 		if v := mustVersion(e.tx, older.version); v.size > 0 {
 			older.unlist(e.tx)
 			contents = append(contents, v)
+			if d.isOtherThan(older.replacedIn) {
+				fromOtherDrives = append(fromOtherDrives, older)
+			}
 		} else {
 			deleteOlderVersion(e.tx, older, false)
 		}
@@ -257,6 +261,13 @@ func (e *edit) mergeDraft(file, draft item) error {
 		versions.Delete(e.tx.Tx, v.id)
 		if err := addVersion(e.tx, &d, chain, v); err != nil {
 			return err
+		}
+	}
+	// addVersion has listed all of them as replaced in this drive.
+	for _, original := range fromOtherDrives {
+		if older, isKept := olderVersionsByID.Find(e.tx, original.version); isKept {
+			older.replacedIn = original.replacedIn
+			olderVersions.Put(e.tx.Tx, older)
 		}
 	}
 	return nil

@@ -159,7 +159,7 @@ func TestLinksFollowTheirFile(t *testing.T) {
 	equal(t, "shares of the new drive", len(must(fsmtest.Ask(w.mia, drive.Shares, &pb.DriveSharesRequest{Path: "/drive/physics/other"})).Shares), 2)
 	w.want("remove", do(w.mia, rm("/drive/physics/other/b")), "")
 	w.want("in the trash", errOf(w.open(toFile, "")), fault.NotFound)
-	w.want("restore", do(w.mia, restore("/drive/physics/other/b", "")), "")
+	w.want("restore", doKeepingShares(w.mia, restore("/drive/physics/other/b", "")), "")
 	w.want("restored", errOf(w.open(toFile, "")), "")
 
 	fsmtest.Must(w.mia, drive.RenewShare, &pb.RenewShareRequest{Id: toFile.Root()})

@@ -168,7 +168,9 @@ func retier(tx *command.Tx, req *pb.RetierVersionsRequest) (*pb.RetierVersionsRe
 		return nil, err
 	}
 	// The caller's list of moves would name the files of the entries that are hidden from the caller.
-	s.mayRead = func(entry *item) bool { return e.mayReadWholeEntry(&s.drive, entry) }
+	s.mayRead = func(entry *item) bool {
+		return e.mayReadWholeEntry(&s.drive, entry) && e.mayReadFormerFolder(&s.drive, entry)
+	}
 	res.Cursor, err = s.walk(tx, req.Cursor, tx.StepDone, func(id command.ID) error {
 		v, chain, _, _ := findVersion(tx, id)
 		if v.created > tx.Time-req.OlderThanSeconds*calendar.Second {

@@ -25,18 +25,19 @@ type version struct {
 }
 
 func (v *version) fields(f kv.Fields) kv.Fields {
-	return f.With(v.contentFields, v.optionalFields)
+	return v.optionalFields(v.contentFields(f), true)
 }
 
 func (v *version) hasOptionalFields() bool { return v.mode != modeUnset || v.origin.job != none }
 
-// optionalFields encodes the fields that later formats added. They come last in both a version and an item.
-func (v *version) optionalFields(f kv.Fields) kv.Fields {
-	if f.End(!v.hasOptionalFields()) {
+// optionalFields encodes the fields that later formats added. Empty ones are left out only if they are the last
+// of their record.
+func (v *version) optionalFields(f kv.Fields, areLast bool) kv.Fields {
+	if f.End(areLast && !v.hasOptionalFields()) {
 		return f
 	}
 	f = f.With(v.mode.fields)
-	if f.End(v.origin.job == none) {
+	if f.End(areLast && v.origin.job == none) {
 		return f
 	}
 	return f.With(v.origin.fields)
@@ -54,6 +55,8 @@ type olderVersion struct {
 	key           olderVersionKey
 	version       command.ID
 	replaced, due int64
+	// replacedIn is the id of the drive that had the file at that time. It is none before placeFormat.
+	replacedIn command.ID
 }
 
 // olderVersionKey sorts the versions of a file in the order in which they were replaced.
@@ -63,7 +66,11 @@ type olderVersionKey struct{ file, sequence command.ID }
 func (k olderVersionKey) AppendKey(b []byte) []byte { return k.sequence.AppendKey(k.file.AppendKey(b)) }
 
 func (o *olderVersion) fields(f kv.Fields) kv.Fields {
-	return f.With(o.key.file.Fields, o.key.sequence.Fields, o.version.Fields).Int(&o.replaced, &o.due)
+	f = f.With(o.key.file.Fields, o.key.sequence.Fields, o.version.Fields).Int(&o.replaced, &o.due)
+	if f.End(o.replacedIn == none) {
+		return f
+	}
+	return f.With(o.replacedIn.Fields)
 }
 
 var (
@@ -100,6 +107,7 @@ func findVersion(r kv.Reader, id command.ID) (v version, chain ancestorChain, d 
 func createFile(tx *command.Tx, folder ancestorChain, name string, v version) {
 	v.file = tx.NewID()
 	versions.Insert(tx.Tx, v)
+	folder.markWritten(tx)
 	folder.attach(tx, newFileItem(v), name)
 }
 
@@ -139,11 +147,20 @@ func addVersion(tx *command.Tx, d *drive, chain ancestorChain, v version) error 
 func makeCurrent(tx *command.Tx, d *drive, chain ancestorChain, v version) {
 	file := chain.last()
 	previous := file.current
-	older := olderVersion{key: olderVersionKey{file.id, tx.NewID()}, version: previous.id, replaced: tx.Time}
-	older.due = reschedule(tx, versionTimer, previous.id, 0, d.versionExpiry(tx.Time))
-	olderVersions.Insert(tx.Tx, older)
+	listAsOlder(tx, d, file.id, previous.id)
 	file.current = v
+	chain.markWritten(tx)
 	chain.addToTallies(tx, tally{bytes: v.size - previous.size})
+}
+
+// listAsOlder adds a version to the older versions of a file in d, as if it had just been replaced.
+func listAsOlder(tx *command.Tx, d *drive, file, version command.ID) {
+	older := olderVersion{key: olderVersionKey{file, tx.NewID()}, version: version, replaced: tx.Time}
+	if tx.Format >= placeFormat {
+		older.replacedIn = d.root
+	}
+	older.due = reschedule(tx, versionTimer, version, 0, d.versionExpiry(tx.Time))
+	olderVersions.Insert(tx.Tx, older)
 }
 
 // unlist removes the entry and its timer. It does not delete the version.

@@ -39,7 +39,8 @@ func (r *request) attempt(tx *command.Tx) outcome {
 	if err != nil {
 		return outcome{err: err, concerned: tx.Caller.Operator}
 	}
-	reason, at := r.outdated(tx, req, func(path.Path) bool { return true })
+	everywhere := func(path.Path) bool { return true }
+	reason, at := r.outdated(tx, req, everywhere, everywhere)
 
 	permitted, before := tx.Caller.Operator, tx.Changes()
 	var answer proto.Message

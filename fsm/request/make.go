@@ -114,6 +114,7 @@ func ask(tx *command.Tx, req *pb.MakeRequestRequest) (*pb.MakeRequestResponse, e
 	}
 	if tx.Format >= 3 {
 		r.vouchers, r.targets = callerChain(tx)[1:], targetsOf(tx, wanted)
+		r.file = fileTargetOf(tx, wanted)
 		if err := r.fixSources(wanted); err != nil {
 			return nil, err
 		}

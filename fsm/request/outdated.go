@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
+	"acquired/fsm/drive"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -76,6 +77,37 @@ func targetsOf(tx *command.Tx, req proto.Message) targets {
 		}
 	}
 	return t
+}
+
+// fileTargetFormat is the first format in which a request records the file or folder that it names.
+const fileTargetFormat = 11
+
+func fileTargetOf(tx *command.Tx, req proto.Message) drive.Target {
+	file, _ := fileNamedBy(req)
+	if file == "" || tx.Format < fileTargetFormat {
+		return drive.Target{}
+	}
+	return drive.TargetAt(tx, file)
+}
+
+// fileNamedBy returns the path of the file or folder that a command shares or deletes for good, or "". isDestroyed is
+// set if its current content would be lost. Change the list only with a new format.
+func fileNamedBy(req proto.Message) (file string, isDestroyed bool) {
+	switch req := req.(type) {
+	case *pb.DestroyFileRequest:
+		if req.Id == "" && req.Version == "" { // an id always means the same data
+			return req.Path, true
+		}
+	case *pb.RemoveDriveRequest:
+		if req.Purge {
+			return req.Path, true
+		}
+	case *pb.PruneVersionsRequest:
+		return req.Path, false
+	case *pb.CreateShareRequest:
+		return req.Path, false
+	}
+	return "", false
 }
 
 func treeChanges(req proto.Message) []*pb.Change {
@@ -167,8 +199,8 @@ func clauseText(operation string, sets [][]string, local bool) string {
 }
 
 // outdated returns why the command would no longer do what was asked for, and the path concerned,
-// or "". It considers only the paths that include accepts.
-func (r *request) outdated(tx *command.Tx, req proto.Message, include func(path.Path) bool) (reason string, at path.Path) {
+// or "". It considers only the paths that include accepts, and the files of the drives that includeFiles accepts.
+func (r *request) outdated(tx *command.Tx, req proto.Message, include, includeFiles func(path.Path) bool) (reason string, at path.Path) {
 	for _, ref := range r.targets.nodes {
 		if tree.RefTo(tx, ref.Path) != ref && include(ref.Path) {
 			return string(ref.Path) + " was removed, renamed or replaced", ref.Path
@@ -190,6 +222,10 @@ func (r *request) outdated(tx *command.Tx, req proto.Message, include func(path.
 		if end := c.GetGrant().GetEndUnixNanos(); end > r.asked && end <= tx.Time && err == nil && include(granted) {
 			return "the end time of the grant on " + string(granted) + " has passed", granted
 		}
+	}
+	file, isDestroyed := fileNamedBy(req)
+	if change, in := r.file.Change(tx, file, isDestroyed); change != "" && includeFiles(in) {
+		return file + " " + change, in
 	}
 	if p := r.grownSubtree(tx, req); p != "" {
 		return "something was created below " + string(p) + ", and would be removed with it", p

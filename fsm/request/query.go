@@ -89,7 +89,8 @@ func (v *reader) describe(r *request) *pb.AskedCommand {
 		if r.isSuspended(v) {
 			res.State = "suspended"
 		}
-		if reason, _ := r.outdated(v.tx, req, v.told.Known); reason != "" {
+		knowsFiles := acl.MayOne(v, &v.Caller, v.Time, command.Read, command.Admin)
+		if reason, _ := r.outdated(v.tx, req, v.told.Known, knowsFiles); reason != "" {
 			res.State, res.Answer = "outdated", reason
 		}
 		res.AwaitsAnswer, res.Warnings = r.awaitsAnswer(), r.twinWarning(v.tx)

@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
+	"acquired/fsm/drive"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
 )
@@ -102,12 +103,17 @@ type request struct {
 
 	// Since format 6: the ids that the approved command returned.
 	resultIDs []string
+
+	// Since format 11: the file or folder that the command destroys or shares.
+	file drive.Target
 }
 
 func (r *request) fields(f kv.Fields) kv.Fields {
 	f = r.asker.Fields(f.Uint(&r.number, (*uint64)(&r.state))).Text(&r.kind).Bytes(&r.message)
 	f = f.Text(&r.reason).Int(&r.asked, &r.until).Path(&r.decider.Path).Text(&r.answer)
-	fitsFormat4 := !r.archived && r.renewal == amendment{} && len(r.resultIDs) == 0
+	fitsFormat10 := r.file == drive.Target{}
+	fitsFormat5 := len(r.resultIDs) == 0 && fitsFormat10
+	fitsFormat4 := !r.archived && r.renewal == amendment{} && fitsFormat5
 	if f.End(r.decider.NodeID == 0 && r.targets.index == 0 && fitsFormat4) {
 		return f
 	}
@@ -122,10 +128,14 @@ func (r *request) fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = f.With(r.project.Fields).Bool(&r.archived).Text(&r.renewal.amount).Int(&r.renewal.end)
-	if f.End(len(r.resultIDs) == 0) {
+	if f.End(fitsFormat5) {
 		return f
 	}
-	return kv.List(f, &r.resultIDs, maxResultIDs, func(id *string, f kv.Fields) kv.Fields { return f.Text(id) })
+	f = kv.List(f, &r.resultIDs, maxResultIDs, func(id *string, f kv.Fields) kv.Fields { return f.Text(id) })
+	if f.End(fitsFormat10) {
+		return f
+	}
+	return f.With(r.file.Fields)
 }
 
 var requests = kv.NewTable(&Schema, "request/request", (*request).fields, func(r request) number { return number(r.number) }, 0)
