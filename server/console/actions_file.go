@@ -61,7 +61,8 @@ var fileActions = merged(shareActions, map[string]action{
 		inputs: []input{
 			// The entry's path may lead into an inner drive, which has another trash.
 			{as: "path", fixed: true}, {field: "steps.0.restore.path", as: "drive", fixed: true}, {field: "steps.0.restore.id", fixed: true},
-			{field: "steps.0.restore.to", label: "Restore as", help: "If the old name is taken: a new name in the same folder, or a full path.", kind: restoredPathKind, optional: true},
+			{field: "steps.0.restore.to", label: "Restore as", help: "If the old name is taken: a new name in the same folder, or a full path. If the folder has moved to another drive: a full path.", kind: restoredPathKind, optional: true},
+			{field: "keep_shares", label: "Switch its public links on again, and keep its shares in another drive"},
 		},
 		send: restoreFile,
 		answer: func(_ *visit, vs values, _ proto.Message) (string, []string) {
@@ -147,10 +148,11 @@ var restoredPathKind = &kind{read: func(_ *visit, vs values, typed string) (stri
 	return parentFolder(vs["path"]) + norm.NFC.String(typed), nil
 }}
 
-// restoreFile reports a path that is taken beside the input that can change it.
+// restoreFile reports a path that is taken or required beside the input that can change it.
 func restoreFile(v *visit, req proto.Message) (proto.Message, error) {
 	res, err := v.drive.Op(v.once(), req.(*pb.DriveOpRequest))
-	if errors.Is(err, fault.Exists) {
+	refusal, isFault := errors.AsType[*fault.Fault](err)
+	if isFault && (refusal.Kind == fault.Exists || refusal.Details["reason"] == "folder_moved") {
 		return nil, aboutInput(err, "to")
 	}
 	return res, err

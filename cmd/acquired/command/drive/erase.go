@@ -25,7 +25,8 @@ func destroyCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "destroy PATH", Short: "Erase a file or folder at once, with all its versions", Args: cli.Arguments(1, 1, "PATH"),
 		Long: `Erases a file or folder that should never have been stored, such as personal data: its versions, their
-bytes in former tiers, and whatever was removed from PATH to the trash. It skips the grace period of
+bytes in former tiers, and whatever was removed from PATH to the trash. That includes what was removed
+before a folder was renamed or moved, in every drive that you administer. It skips the grace period of
 the stores, so not even a backup of the cluster brings it back.
 
 Files that "drive cp" made share their bytes with the original. If there are any, choose between

@@ -110,7 +110,7 @@ Without Admin, Share or Publish on a drive, you see only your own links and shar
 
 const keepSharesUsage = "let the shares and public links of these files keep working in their new drive"
 
-// hintKeepShares names the ways past a refusal to carry a share into another drive.
+// hintKeepShares names the ways past a refusal to carry a share into another drive, or to switch a link on again.
 func hintKeepShares(err error) error {
 	refusal, ok := errors.AsType[*fault.Fault](err)
 	if !ok || refusal.Details["reason"] != "shared" {

@@ -219,6 +219,9 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 		if errors.Is(err, fault.Exists) {
 			err = cli.WithHint(err, "restore it under another name with --to PATH")
 		}
+		if refusal, ok := errors.AsType[*fault.Fault](err); ok && refusal.Details["reason"] == "folder_moved" {
+			err = cli.WithHint(err, "add --to PATH")
+		}
 		if at := path.Clean(cmp.Or(to, args[0])); err == nil && isFileAndFolder(ctx, c, at) {
 			cmd.PrintErrf("warning: %s is now both a file and a folder, which downloads and jobs cannot use: rename one with \"acquired drive mv\"\n", cli.Printable(at))
 		}
@@ -226,7 +229,7 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 	})
 	cmd.Flags().StringVar(&version, "version", "", "make this older version the current one")
 	cmd.Flags().StringVar(&id, "id", "", "the entry of the trash (default: the last one removed from PATH)")
-	cmd.Flags().BoolVar(&keepShares, "keep-shares", false, keepSharesUsage)
+	cmd.Flags().BoolVar(&keepShares, "keep-shares", false, "switch the public links of these files on again, and keep their shares in another drive")
 	cmd.Flags().StringVar(&to, "to", "", "where to put it (default: the path that it was removed from)")
 	argtype.DeclareFlag(cmd.Flags(), "to", argtype.CopiedPath)
 	cmd.MarkFlagsMutuallyExclusive("version", "id")

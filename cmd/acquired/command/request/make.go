@@ -26,7 +26,8 @@ the approver's name and with the approver's permissions. You need no permissions
 The command is tried first, and refused if nobody could approve it. Lack of funds does not refuse it.
 
 A request does exactly what you asked for, or nothing. It becomes outdated if something that it
-names is removed, renamed or replaced, and it ends if you are revoked.
+names is removed, renamed or replaced, or if files that it would destroy have new content. It ends if
+you are revoked.
 
 The command must make exactly one write. Commands that carry a secret, approve a login, or manage
 the nodes of the cluster cannot be asked for.`,
