@@ -1658,8 +1658,8 @@ type DriveOpRequest struct {
 	// a new one at its name. Within 30 seconds, the new file then continues the versions and shares of
 	// the old one. WebDAV sets this.
 	Mounted bool `protobuf:"varint,2,opt,name=mounted,proto3" json:"mounted,omitempty"`
-	// Moves or restores files into another drive even if they are shared or linked. Those shares and
-	// links keep working.
+	// Moves or restores files into another drive even if they are shared or linked, and restores files
+	// even if that switches a public link on again. Those shares and links then work.
 	KeepShares    bool `protobuf:"varint,100,opt,name=keep_shares,json=keepShares,proto3" json:"keep_shares,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2167,7 +2167,7 @@ type RestoreFile struct {
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	// The entry of the trash. Empty is the one that was last removed from the path.
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	// Empty is where it was.
+	// Empty is where it was. It is required if the entry's folder has moved to another drive.
 	To            string `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2382,7 +2382,7 @@ type DestroyFileRequest struct {
 	// An entry of the trash.
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	// Destroys only this version of a file at or below the path. If it is the current one, the version
-	// before it takes its place.
+	// before it takes its place. That is refused if the earlier version was replaced in another drive.
 	Version       string `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -93,7 +93,8 @@ type DriveClient interface {
 	EmptyTrash(ctx context.Context, in *EmptyTrashRequest, opts ...grpc.CallOption) (*DriveWriteResponse, error)
 	// Deletes a file or folder with all its versions, bypassing the trash and the store's grace
 	// period. That includes its bytes in former tiers, and the entries of the trash that were removed
-	// from its path or below. Requires Admin on the drive and on its parent. It is refused if a bucket
+	// from its path or below, also before a folder was renamed or moved, in every drive on which the caller
+	// has Admin. Requires Admin on the drive and on its parent. It is refused if a bucket
 	// would keep the bytes as a version, or cannot be asked, and so cannot be part of a transaction.
 	Destroy(ctx context.Context, in *DestroyFileRequest, opts ...grpc.CallOption) (*DriveWriteResponse, error)
 	// Lists the other files that share bytes with what Destroy would delete. Requires Admin.
@@ -117,10 +118,13 @@ type DriveClient interface {
 	Stat(ctx context.Context, in *StatFileRequest, opts ...grpc.CallOption) (*DriveFile, error)
 	// Lists a folder in the byte order of its names. Requires Read.
 	List(ctx context.Context, in *ListFilesRequest, opts ...grpc.CallOption) (*ListFilesResponse, error)
-	// Lists the versions of a file, ending with the current one. Requires Read on the drive.
+	// Lists the versions of a file, ending with the current one. Requires Read on the drive. Listing, reading,
+	// sharing or restoring an older version also requires Read on the drive in which it was replaced, or
+	// Admin on the file's drive if that one was removed.
 	Versions(ctx context.Context, in *DrivePageRequest, opts ...grpc.CallOption) (*ListFilesResponse, error)
 	// Lists the trash of a drive, oldest first. Requires Read. Listing, reading or restoring an entry also
-	// requires Read on the drive that now has its former path, so a page can be short.
+	// requires Read on the drives that now have its folder and its former path, so a page can be short. If
+	// its folder no longer exists, that requires Admin.
 	Trash(ctx context.Context, in *DrivePageRequest, opts ...grpc.CallOption) (*DriveTrashResponse, error)
 	// Signs requests that download files. Requires Read. A file that must first be retrieved from a
 	// cold tier is a conflict with the detail "cold".
@@ -502,7 +506,8 @@ type DriveServer interface {
 	EmptyTrash(context.Context, *EmptyTrashRequest) (*DriveWriteResponse, error)
 	// Deletes a file or folder with all its versions, bypassing the trash and the store's grace
 	// period. That includes its bytes in former tiers, and the entries of the trash that were removed
-	// from its path or below. Requires Admin on the drive and on its parent. It is refused if a bucket
+	// from its path or below, also before a folder was renamed or moved, in every drive on which the caller
+	// has Admin. Requires Admin on the drive and on its parent. It is refused if a bucket
 	// would keep the bytes as a version, or cannot be asked, and so cannot be part of a transaction.
 	Destroy(context.Context, *DestroyFileRequest) (*DriveWriteResponse, error)
 	// Lists the other files that share bytes with what Destroy would delete. Requires Admin.
@@ -526,10 +531,13 @@ type DriveServer interface {
 	Stat(context.Context, *StatFileRequest) (*DriveFile, error)
 	// Lists a folder in the byte order of its names. Requires Read.
 	List(context.Context, *ListFilesRequest) (*ListFilesResponse, error)
-	// Lists the versions of a file, ending with the current one. Requires Read on the drive.
+	// Lists the versions of a file, ending with the current one. Requires Read on the drive. Listing, reading,
+	// sharing or restoring an older version also requires Read on the drive in which it was replaced, or
+	// Admin on the file's drive if that one was removed.
 	Versions(context.Context, *DrivePageRequest) (*ListFilesResponse, error)
 	// Lists the trash of a drive, oldest first. Requires Read. Listing, reading or restoring an entry also
-	// requires Read on the drive that now has its former path, so a page can be short.
+	// requires Read on the drives that now have its folder and its former path, so a page can be short. If
+	// its folder no longer exists, that requires Admin.
 	Trash(context.Context, *DrivePageRequest) (*DriveTrashResponse, error)
 	// Signs requests that download files. Requires Read. A file that must first be retrieved from a
 	// cold tier is a conflict with the detail "cold".
