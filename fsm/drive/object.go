@@ -202,6 +202,14 @@ func DueGarbage(r kv.Reader, now int64) iter.Seq[Garbage] {
 	return garbage.Between(r, garbageKey{}, garbageKey{due: now + 1})
 }
 
+// DueGarbageAfter is DueGarbage for the deletions that follow the one with a due time and an object number.
+func DueGarbageAfter(r kv.Reader, due int64, object uint64, now int64) iter.Seq[Garbage] {
+	if due > now {
+		return func(func(Garbage) bool) {}
+	}
+	return garbage.Between(r, garbageKey{due, object + 1}, garbageKey{due: now + 1})
+}
+
 // Objects returns the objects of all tiers in the order of their keys, starting at a number.
 func Objects(r kv.Reader, from uint64) iter.Seq[Object] { return objects.From(r, kv.Uint64Key(from)) }
 

@@ -2,6 +2,7 @@ package estate
 
 import (
 	"cmp"
+	"iter"
 	"os"
 	"strings"
 	"testing"
@@ -19,7 +20,20 @@ func StartStore(t testing.TB, kind string) *Server {
 
 // EachStore runs a subtest on each kind of store in ACQUIRED_STORES, which defaults to minio.
 func EachStore(t *testing.T, test func(t *testing.T, kind string, store *Server)) {
-	for kind := range strings.FieldsSeq(cmp.Or(os.Getenv("ACQUIRED_STORES"), "minio")) {
+	for kind := range storeKinds() {
 		t.Run(kind, func(t *testing.T) { test(t, kind, StartStore(t, kind)) })
 	}
+}
+
+// EachLockingStore is EachStore for the kinds that have versions, object lock and bucket policies.
+func EachLockingStore(t *testing.T, test func(t *testing.T, kind string, store *Server)) {
+	for kind := range storeKinds() {
+		if kind == "minio" || kind == "ceph" {
+			t.Run(kind, func(t *testing.T) { test(t, kind, StartStore(t, kind)) })
+		}
+	}
+}
+
+func storeKinds() iter.Seq[string] {
+	return strings.FieldsSeq(cmp.Or(os.Getenv("ACQUIRED_STORES"), "minio"))
 }

@@ -1,14 +1,17 @@
 package drive
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/minio/minio-go/v7"
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"acquired/client"
+	"acquired/client/drive"
 	"acquired/jepsen/estate"
 	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
@@ -32,6 +35,26 @@ func (s *faultySite) storedVersions(prefix string) (found []minio.ObjectInfo) {
 func (s *faultySite) awaitStoredVersions(n int) {
 	s.t.Helper()
 	clonePoll.Until(s.t, "the deletion from the bucket", func() bool { return len(s.storedVersions("o/")) == n })
+}
+
+func (s *faultySite) countGarbage() uint64 {
+	req := &pb.StoreGarbageRequest{Store: s.settings.Store.Name}
+	return testutil.Must(s.Operator().Drive.Garbage(s.t.Context(), req)).Tiers[0].Objects
+}
+
+func (s *faultySite) awaitGarbage(n uint64) {
+	s.t.Helper()
+	clonePoll.Until(s.t, fmt.Sprint(n, " objects are garbage"), func() bool { return s.countGarbage() == n })
+}
+
+// emptyTrashAndFree waits until the trash has become n objects of garbage, and ends their grace period.
+func (s *faultySite) emptyTrashAndFree(n uint64) {
+	s.t.Helper()
+	testutil.Must(s.mia.Drive.EmptyTrash(s.t.Context(), &pb.EmptyTrashRequest{Path: run7}))
+	s.awaitGarbage(n)
+	for _, err := range client.Pages(s.t.Context(), s.Operator().Drive.FreeGarbage, &pb.FreeGarbageRequest{Store: s.settings.Store.Name}) {
+		testutil.NoError(s.t, err)
+	}
 }
 
 func (s *faultySite) enableVersioning() {
@@ -97,17 +120,15 @@ func TestDestroyInVersionedBuckets(t *testing.T) {
 		s.want("approve in a transaction", tx.Commit(t.Context()), fault.Conflict, "nothing was destroyed")
 		s.wantContent(file, []byte(content))
 
-		// Ordinary garbage must not get stuck.
+		// Ordinary garbage is hidden, and stays listed until the key may delete its versions.
 		s.want("remove", s.op(remove(file)), "")
 		s.want("destroy in the trash", s.destroy(file), fault.Conflict)
-		testutil.Must(s.mia.Drive.EmptyTrash(t.Context(), &pb.EmptyTrashRequest{Path: run7}))
-		clonePoll.Until(s.t, "the garbage is freed", func() bool {
-			return testutil.Must(s.Operator().Drive.FreeGarbage(t.Context(), &pb.FreeGarbageRequest{Store: "main"})).Objects == 1
-		})
-		clonePoll.Until(s.t, "the garbage is gone", func() bool {
-			return testutil.Must(s.Operator().Drive.Garbage(t.Context(), &pb.StoreGarbageRequest{})).Tiers[0].Objects == 0
-		})
-		equal(t, "the version and its delete marker", len(s.storedVersions("o/")), 2)
+		s.emptyTrashAndFree(1)
+		s.awaitStoredVersions(2)
+		equal(t, "garbage", s.countGarbage(), 1)
+		s.failWith(noFault)
+		s.awaitGarbage(0)
+		equal(t, "versions and delete markers", len(s.storedVersions("o/")), 0)
 	})
 
 	t.Run("no versioning", func(t *testing.T) {
@@ -154,4 +175,65 @@ func TestDestroyInVersionedBuckets(t *testing.T) {
 		s.put(file, []byte(content))
 		s.want("in a retention period", s.destroy(file), fault.Conflict, "has locked object")
 	})
+}
+
+func TestLockedGarbageIsRetried(t *testing.T) {
+	estate.EachLockingStore(t, func(t *testing.T, _ string, store *estate.Server) {
+		s, ctx := newFaultySite(t, store, "unlocked"), t.Context()
+		testutil.NoError(t, s.direct.MakeBucket(ctx, "locked", minio.MakeBucketOptions{ObjectLocking: true}))
+		s.settings.Store.Name, s.settings.Store.Bucket, s.settings.Store.Tiers = "vault", "locked", []*pb.StorageTier{{Name: "worm"}}
+		s.storeWarnings()
+		testutil.Must(s.mia.Drive.Change(ctx, &pb.ChangeDriveRequest{Path: run7, Tier: "worm"}))
+		s.put(run7+"/folder/held", []byte("held"))
+		held := s.storedVersions("o/")[0].Key
+		s.put(run7+"/folder/free", []byte("free"))
+		hold := func(status minio.LegalHoldStatus) {
+			testutil.NoError(t, s.direct.PutObjectLegalHold(ctx, "locked", held, minio.PutObjectLegalHoldOptions{Status: &status}))
+		}
+		hold(minio.LegalHoldEnabled)
+
+		s.want("remove", s.op(remove(run7+"/folder/held")), "")
+		s.want("remove", s.op(remove(run7+"/folder/free")), "")
+		s.emptyTrashAndFree(2)
+		s.awaitGarbage(1)
+		left := s.storedVersions("o/")
+		equal(t, "only the held version is left", len(left) == 1 && left[0].Key == held, true)
+
+		hold(minio.LegalHoldDisabled)
+		s.awaitGarbage(0)
+		equal(t, "versions and delete markers", len(s.storedVersions("o/")), 0)
+	})
+}
+
+// More objects are kept than fit into one batch of a sweep, and their next pass is over an hour away.
+func TestKeptGarbageHoldsUpNothing(t *testing.T) {
+	const kept = 1001
+	s := newFaultySite(t, estate.StartStore(t, "minio"), "drives")
+	var uploads []drive.Upload
+	for i := range kept {
+		uploads = append(uploads, drive.Upload{Source: s.local(fmt.Append(nil, i)), Path: fmt.Sprint(run7, "/old/", i)})
+	}
+	testutil.Must(s.files(s.rosa).Put(t.Context(), drive.Each(uploads...)))
+	lastKept := s.storedVersions("o/")[kept-1].Key
+	var refused atomic.Int32
+	s.failWith(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		if key := strings.TrimPrefix(r.URL.Path, "/drives/"); r.Method == http.MethodDelete && key <= lastKept {
+			refused.Add(1)
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		store.ServeHTTP(w, r)
+	})
+	s.want("destroy", s.destroy(run7+"/old"), "")
+	clonePoll.Until(t, "the first attempt and the first pass", func() bool { return refused.Load() >= 2*kept })
+
+	s.put(run7+"/new", []byte("new"))
+	s.want("destroy", s.destroy(run7+"/new"), "")
+	s.awaitStoredVersions(kept)
+	s.awaitGarbage(kept)
+
+	s.failWith(noFault)
+	testutil.Must(s.Operator().Drive.FreeGarbage(t.Context(), &pb.FreeGarbageRequest{Store: "main"}))
+	s.awaitGarbage(0)
+	equal(t, "objects", len(s.storedVersions("o/")), 0)
 }

@@ -146,7 +146,7 @@ func checkNobodySees(ctx context.Context, s *filestore.Opened, others []neighbou
 			break
 		}
 	}
-	if failure := s.Delete(ctx, key); err == nil {
+	if failure := blob.IgnoreKeptVersions(s.Delete(ctx, key)); err == nil {
 		return failure
 	}
 	return err

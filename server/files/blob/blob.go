@@ -1,8 +1,8 @@
 // Package blob keeps immutable objects in a folder or in an S3-compatible bucket.
 //
 // Errors are faults: not_found for a missing object or upload, invalid for content that does not
-// match its size or checksum, conflict for an archived object, exists for one that may not be replaced,
-// exhausted for a full disk, and unavailable for everything else. They never contain a secret.
+// match its size or checksum, conflict for an archived object or one that may not be deleted, exists for one that
+// may not be replaced, exhausted for a full disk, and unavailable for everything else. They never contain a secret.
 package blob
 
 import (
@@ -29,7 +29,7 @@ type Store interface {
 	// order if all keys have their slashes in the same places. It fills only Key, Size and Modified.
 	// The size of an object that cannot be examined is -1.
 	List(ctx context.Context, prefix, after string) iter.Seq2[Object, error]
-	// Delete ignores keys that do not exist. In a bucket with versioning, it deletes all versions if it is allowed to.
+	// Delete ignores keys that do not exist. It succeeds only if no version of the objects is left: see IsKept.
 	Delete(ctx context.Context, keys ...string) error
 
 	// BeginUpload starts a multipart upload. The object does not exist until Complete.

@@ -11,7 +11,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -35,7 +34,7 @@ func ContentOf(body []byte) Content {
 // Probe checks that a store can upload in parts, read a range, list and delete.
 func Probe(ctx context.Context, s Store) (err error) {
 	key, body := ProbePrefix+rand.Text(), []byte(rand.Text())
-	defer func() { err = cmp.Or(err, errors.Join(s.Abort(ctx, key), s.Delete(ctx, key))) }()
+	defer func() { err = cmp.Or(err, errors.Join(s.Abort(ctx, key), IgnoreKeptVersions(s.Delete(ctx, key)))) }()
 	id, err := s.BeginUpload(ctx, key, Options{})
 	if err != nil {
 		return err
@@ -117,7 +116,7 @@ func (s *S3) CheckBucket(ctx context.Context) error {
 // finds out whether clients can be trusted with presigned uploads.
 func (s *S3) ProbeBucket(ctx context.Context, classes []string, found *pb.StoreFeatures) (err error) {
 	source, body := ProbePrefix+rand.Text(), []byte("source")
-	defer func() { err = cmp.Or(err, s.Delete(ctx, source, source+"-upload")) }()
+	defer func() { err = cmp.Or(err, IgnoreKeptVersions(s.Delete(ctx, source, source+"-upload"))) }()
 	for _, class := range append(classes, "") {
 		if err := s.Put(ctx, source, bytes.NewReader(body), ContentOf(body), Options{Class: class}); err != nil {
 			return fault.Conflict.New("a test upload with storage class %q and encryption %t failed: %v", class, s.config.Encrypt, err)
@@ -130,18 +129,17 @@ func (s *S3) ProbeBucket(ctx context.Context, classes []string, found *pb.StoreF
 	if s.config.Encrypt && info.Metadata.Get("X-Amz-Server-Side-Encryption") == "" {
 		return fault.Conflict.New("store %s ignores requests for server-side encryption", s.config.Name)
 	}
-	// Presigned requests go to the endpoint of the nodes, which may be unable to reach the public one.
-	inside := *s
-	inside.public = s.core
-	download, err := inside.Presign(ctx, http.MethodGet, source, time.Minute)
+	warning, err := s.CheckPrivate(ctx, ProbePrefix)
 	if err != nil {
 		return err
 	}
-	download.URL, _, _ = strings.Cut(download.URL, "?")
-	if status, err := s.send(ctx, download, nil); status == http.StatusOK || err != nil {
-		return cmp.Or(err, error(fault.Conflict.New("anyone can read bucket %s without a signature: make it private", s.config.Bucket)))
+	if warning != "" {
+		found.Warnings = append(found.Warnings, warning)
 	}
 	found.Warnings = append(found.Warnings, s.warnOfKeptVersions(ctx)...)
+	// Presigned requests go to the endpoint of the nodes, which may be unable to reach the public one.
+	inside := *s
+	inside.public = s.core
 	// Try each way of signing an upload, and record the first that both works and prevents misuse.
 	for _, variant := range []struct{ md5Only, blockCopies bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
 		inside.config.MD5Only, inside.config.BlockCopies = variant.md5Only, variant.blockCopies
@@ -215,7 +213,7 @@ func (s *S3) RefusesUnsignedCopies(ctx context.Context) (bool, error) {
 	}
 	status, err := s.send(ctx, s.withCopySource(upload, key+"-source"), nil)
 	if status == http.StatusOK { // the store ignored the header
-		return true, s.Delete(ctx, key)
+		return true, IgnoreKeptVersions(s.Delete(ctx, key))
 	}
 	return status == http.StatusBadRequest || status == http.StatusForbidden, err
 }

@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/hex"
@@ -19,7 +20,6 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
-	"golang.org/x/sync/errgroup"
 
 	"acquired/proto/fault"
 )
@@ -41,7 +41,11 @@ type S3Config struct {
 	BlockCopies, MD5Only bool
 	// Transport is usually the result of NewTransport.
 	Transport http.RoundTripper
+	// Attempts limits how often a request is sent. The default is 3.
+	Attempts int
 }
+
+func (c *S3Config) attempts() int { return cmp.Or(c.Attempts, requestAttempts) }
 
 // S3 is a Store under a prefix of a bucket.
 type S3 struct {
@@ -51,13 +55,15 @@ type S3 struct {
 	public     *minio.Core
 	encryption encrypt.ServerSide
 	conditions *conditionSupport
+	markers    *markerEvidence
 }
 
 const (
 	labelMetadata = "Label"
-	// requestAttempts includes the first one.
+	// requestAttempts is the default of S3Config.Attempts.
 	requestAttempts = 3
-	parallelDeletes = 16
+	// streamPartSize is how much of a stream PutStream keeps in memory. With MaxParts, it allows objects of 625 GiB.
+	streamPartSize = 64 << 20
 )
 
 // NewTransport returns a transport for stores, which may be shared.
@@ -71,7 +77,7 @@ func NewTransport() *http.Transport {
 
 // NewS3 returns a client. It does not contact the service.
 func NewS3(c S3Config) (s *S3, err error) {
-	s = &S3{config: c, conditions: new(conditionSupport)}
+	s = &S3{config: c, conditions: new(conditionSupport), markers: new(markerEvidence)}
 	if s.core, err = c.client(c.Endpoint); err != nil {
 		return nil, err
 	}
@@ -90,7 +96,7 @@ func (c *S3Config) client(endpoint string) (*minio.Core, error) {
 	scheme, host, _ := strings.Cut(endpoint, "://")
 	core, err := minio.NewCore(host, &minio.Options{
 		Creds: credentials.NewStaticV4(c.AccessKeyID, c.SecretKey, c.SessionToken), Secure: scheme == "https",
-		Region: c.Region, Transport: c.Transport, MaxRetries: requestAttempts,
+		Region: c.Region, Transport: responseAdapter{cmp.Or(c.Transport, http.DefaultTransport)}, MaxRetries: c.attempts(),
 	})
 	if err != nil {
 		return nil, fault.Invalid.New("store %s: endpoint %s: %v", c.Name, endpoint, err)
@@ -102,6 +108,7 @@ func (c *S3Config) client(endpoint string) (*minio.Core, error) {
 func (s *S3) At(bucket, prefix string) *S3 {
 	other := *s
 	other.config.Bucket, other.config.Prefix, other.encryption = bucket, prefix, nil
+	other.markers = new(markerEvidence)
 	return &other
 }
 
@@ -122,6 +129,30 @@ func (s *S3) Put(ctx context.Context, key string, body io.Reader, content Conten
 	checked := newHeldBackReader(body, content)
 	err := s.putObject(ctx, key, checked, content, s.putOptions(options))
 	return checked.explain(s.translate(key, err))
+}
+
+// PutStream stores a body of unknown size, or nothing. If reading the body fails, it returns that error unchanged. The
+// error must not be a bare io.ErrUnexpectedEOF, which the library takes for the end.
+func (s *S3) PutStream(ctx context.Context, key string, body io.Reader) error {
+	options := s.putOptions(Options{})
+	options.PartSize, options.SendContentMd5 = streamPartSize, true
+	stream := &watchedReader{Reader: body}
+	_, err := s.core.Client.PutObject(ctx, s.config.Bucket, s.config.Prefix+key, stream, -1, options)
+	return cmp.Or(stream.failure, s.translate(key, err))
+}
+
+// watchedReader remembers why reading has failed.
+type watchedReader struct {
+	io.Reader
+	failure error
+}
+
+func (r *watchedReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if err != nil && err != io.EOF {
+		r.failure = err
+	}
+	return n, err
 }
 
 // putObject returns the library's error.
@@ -199,31 +230,6 @@ func (s *S3) List(ctx context.Context, prefix, after string) iter.Seq2[Object, e
 			yield(Object{}, s.translate(prefix, ctx.Err()))
 		}
 	}
-}
-
-// Delete implements Store. It sends one request a key, because stores disagree on the checksum of a bulk delete.
-func (s *S3) Delete(ctx context.Context, keys ...string) error {
-	err := eachKey(ctx, keys, func(ctx context.Context, key string) error {
-		return ignoreNotFound(s.translate(key, s.core.RemoveObject(ctx, s.config.Bucket, s.config.Prefix+key, minio.RemoveObjectOptions{})))
-	})
-	if err != nil {
-		return err
-	}
-	state, err := s.readVersioning(ctx)
-	if err != nil || state == versioningOff {
-		return err
-	}
-	return eachKey(ctx, keys, s.deleteVersions)
-}
-
-// eachKey calls do for the keys in parallel, and stops at the first error.
-func eachKey(ctx context.Context, keys []string, do func(ctx context.Context, key string) error) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(parallelDeletes)
-	for _, key := range keys {
-		group.Go(func() error { return do(ctx, key) })
-	}
-	return group.Wait()
 }
 
 // BeginUpload implements Store.

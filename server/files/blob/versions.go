@@ -7,8 +7,10 @@ import (
 	"crypto/rand"
 	"encoding/xml"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -16,8 +18,8 @@ import (
 	"acquired/proto/fault"
 )
 
-// In a bucket with versioning, deleting an object only hides its bytes behind a delete marker. This file deletes the
-// versions too, and finds out in advance whether the service would refuse that.
+// This file reads the versions that a bucket with versioning keeps, and finds out in advance whether the service would
+// refuse to delete them.
 
 // maxLockChecks limits the objects whose locks one call reads, because each takes three requests.
 const maxLockChecks = 1000
@@ -40,6 +42,8 @@ func (s *S3) readVersioning(ctx context.Context) (versioning, error) {
 	_, isOtherDocument := errors.AsType[xml.UnmarshalError](err)
 	switch {
 	case err == nil && (config.Enabled() || config.Suspended()):
+		return versioningOn, nil
+	case isForbidden(err) && s.markers.areSeen.Load():
 		return versioningOn, nil
 	case isForbidden(err):
 		return versioningUnknown, nil
@@ -78,18 +82,56 @@ func (s *S3) listVersions(ctx context.Context, key string) (found []minio.Object
 	return found, ctx.Err() // the library ends a cancelled listing as if it were complete
 }
 
-// deleteVersions deletes what a bucket has kept of a deleted object. If the service refuses, the versions stay and the
-// deletion counts as done: a site may lock them on purpose, and garbage that stayed queued would hold up all stores.
-func (s *S3) deleteVersions(ctx context.Context, key string) error {
+// ListHidden returns the keys with a prefix whose objects seem deleted, but still have a version. If the bucket has
+// versioning and the access key may not list versions, IsKept is true for the error.
+func (s *S3) ListHidden(ctx context.Context, prefix string) (keys []string, err error) {
+	state, err := s.readVersioning(ctx)
+	if err != nil || state == versioningOff {
+		return nil, err
+	}
+	isDeleted, isStored := make(map[string]bool), make(map[string]bool)
+	options := minio.ListObjectsOptions{Prefix: s.config.Prefix + prefix, Recursive: true, WithVersions: true}
+	for version := range s.core.ListObjectsIter(ctx, s.config.Bucket, options) {
+		switch {
+		case isRefusal(version.Err) && state == versioningUnknown:
+			if leaves, err := s.leavesMarkers(ctx); err != nil || !leaves {
+				return nil, err
+			}
+			return nil, s.errHidden("s3:ListBucketVersions")
+		case isRefusal(version.Err):
+			return nil, s.errHidden("s3:ListBucketVersions")
+		case version.Err != nil:
+			return nil, s.translate(prefix, version.Err)
+		case hasBytes(version):
+			isStored[version.Key] = true
+		case hidesObject(version):
+			isDeleted[version.Key] = true
+		}
+	}
+	for key := range isDeleted {
+		if isStored[key] {
+			keys = append(keys, strings.TrimPrefix(key, s.config.Prefix))
+		}
+	}
+	slices.Sort(keys)
+	return keys, s.translate(prefix, ctx.Err()) // the library ends a cancelled listing as if it were complete
+}
+
+// GetHidden reads the newest version of an object, even if a delete marker hides it.
+func (s *S3) GetHidden(ctx context.Context, key string) (io.ReadCloser, error) {
 	versions, err := s.listVersions(ctx, key)
-	// The newest delete marker goes last, so that a failure cannot make the object reappear.
-	for i := 0; err == nil && i < len(versions); i++ {
-		err = s.deleteVersion(ctx, key, versions[i].VersionID)
+	if err != nil {
+		return nil, s.explainRefusal("s3:ListBucketVersions", err)
 	}
-	if isRefusal(err) {
-		return nil
+	for _, version := range slices.Backward(versions) {
+		if !hasBytes(version) {
+			continue
+		}
+		options := minio.GetObjectOptions{VersionID: cmp.Or(version.VersionID, nullVersion)}
+		body, _, _, err := s.core.GetObject(ctx, s.config.Bucket, version.Key, options)
+		return body, s.explainRefusal("s3:GetObjectVersion", err)
 	}
-	return s.translate(key, err)
+	return nil, notFound(s.config.Name, key)
 }
 
 // deleteVersion ignores a version that does not exist, and otherwise returns the library's error.
@@ -197,13 +239,17 @@ func (s *S3) explainRefusal(permission string, err error) error {
 	if !isRefusal(err) {
 		return s.translate("", err)
 	}
+	return s.errVersionsRefused(permission)
+}
+
+func (s *S3) errVersionsRefused(permission string) *fault.Fault {
 	return fault.Conflict.New("store %s keeps versions of deleted objects, and refuses %s: ask a storage admin to allow that for the store's access key",
 		s.config.Name, permission)
 }
 
 // warnOfKeptVersions returns a warning if deleting objects may free no space.
 func (s *S3) warnOfKeptVersions(ctx context.Context) (warnings []string) {
-	const consequence = "deleting files frees no space, and drive destroy is refused"
+	const consequence = "deleted files stay listed as garbage, and drive destroy is refused"
 	hasLocks, err := s.checkMayDeleteVersions(ctx, ProbePrefix)
 	if errors.Is(err, fault.Conflict) {
 		return []string{err.Error() + "; until then, " + consequence}

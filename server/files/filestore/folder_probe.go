@@ -164,7 +164,8 @@ func (p *Prober) runStep(ctx context.Context, store bucket.Store, dir string, pr
 	return result
 }
 
-// upload runs a test upload. It fails without writing anything if the store does not belong to this cluster.
+// upload runs a test upload, and checks that a bucket is still private. It fails without writing anything if the store
+// does not belong to this cluster.
 func (p *Prober) upload(ctx context.Context, store bucket.Store) error {
 	v := p.registry.backend.View(command.Caller{})
 	opened, err := p.registry.Open(v, store)
@@ -176,7 +177,20 @@ func (p *Prober) upload(ctx context.Context, store bucket.Store) error {
 		return err
 	}
 	withChecksums := p.registry.config.URL() == "" // only uploads to a node's HTTPS port lack them
-	return blob.ProbeUpload(ctx, opened, withChecksums)
+	if opened.S3 == nil {
+		return blob.ProbeUpload(ctx, opened, withChecksums)
+	}
+	// A bucket can become public at any time. That check runs beside the upload, so that it takes none of its time.
+	privacy := make(chan error, 1)
+	go func() {
+		_, err := opened.S3.CheckPrivate(ctx, blob.ProbePrefix)
+		privacy <- err
+	}()
+	uploadErr := blob.ProbeUpload(ctx, opened, withChecksums)
+	if err := <-privacy; blob.IsPublic(err) {
+		return err
+	}
+	return uploadErr
 }
 
 var (

@@ -243,7 +243,11 @@ func deleteBadCopy(ctx context.Context, tier *filestore.Tier, key, label string)
 	if object.Label != label {
 		return fault.Conflict.New("tier %s has another file at %s, which a clone of the cluster may have written: abandon the move, and start it again", tier.Name, key)
 	}
-	return tier.Delete(ctx, key)
+	// A hidden version frees the key, and is deleted with the garbage of the good copy.
+	if err := tier.Delete(ctx, key); !blob.IsHidden(err) {
+		return err
+	}
+	return nil
 }
 
 // labelOfCopy returns the metadata to store with the copy. It names the moved version, so that a
@@ -269,5 +273,8 @@ func (m *mover) deleteIfDiscarded(ctx context.Context, tier *filestore.Tier, obj
 	}); err != nil || !discarded {
 		return err
 	}
-	return tier.Delete(ctx, drive.ObjectKey(object))
+	if err := tier.Delete(ctx, drive.ObjectKey(object)); !blob.IsKept(err) {
+		return err
+	}
+	return nil // the copy is garbage, so a sweep tries again
 }

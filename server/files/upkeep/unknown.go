@@ -162,7 +162,12 @@ func (s *scrub) deleteUnknown(ctx context.Context, u *unknown) error {
 	if err := s.store.Writable(ctx); err != nil {
 		return err
 	}
-	if err := s.store.Delete(ctx, u.Key); err != nil {
+	err := s.store.Delete(ctx, u.Key)
+	if blob.IsKept(err) {
+		u.finding.Detail = err.Error()
+		return nil
+	}
+	if err != nil {
 		return &objectError{err}
 	}
 	if u.finding.State = "deleted"; !u.lost {

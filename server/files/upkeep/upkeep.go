@@ -9,13 +9,16 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
+	"acquired/fsm"
 	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
+	pb "acquired/proto/acquired/v1"
 	"acquired/server/files/filestore"
 	"acquired/server/rpc"
 )
@@ -34,6 +37,8 @@ type Keeper struct {
 	// deleting is held while objects are deleted, so that no object is salvaged (turned back into a file) or
 	// rewritten at the same time.
 	deleting sync.Mutex
+	// isRetryWanted is set when an admin frees garbage, which also retries the garbage that stores have kept.
+	isRetryWanted atomic.Bool
 }
 
 // New returns the keeper of a node, which also records the damage that the registry's reads find.
@@ -41,7 +46,7 @@ func New(server *rpc.Server, registry *filestore.Registry) *Keeper {
 	k := &Keeper{
 		backend: server, stores: registry, log: server.Log,
 		objects: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "acquired_store_objects_total", Help: "Objects that this node deleted, moved or found damaged, or failed to process.",
+			Name: "acquired_store_objects_total", Help: "Objects that this node deleted, moved or found damaged, was not allowed to delete, or failed to process.",
 		}, []string{"result"}),
 		sweeps: server.NewTasks("garbage-collection", retryDelay),
 		moves:  server.NewTasks("tier-move", retryDelay),
@@ -53,17 +58,24 @@ func New(server *rpc.Server, registry *filestore.Registry) *Keeper {
 
 // Service returns the tasks of the leader.
 func (k *Keeper) Service() rpc.Service {
-	for _, result := range []string{"deleted", "moved", "damaged", "failed"} {
+	for _, result := range []string{"deleted", "moved", "damaged", "kept", "failed"} {
 		k.objects.WithLabelValues(result)
 	}
 	return rpc.Service{
 		Lead: k.lead, Paused: k.describePause, SystemCommands: []string{drive.Checked.Name},
-		Collectors: []prometheus.Collector{k.objects, k.pauseGauge()},
+		Collectors: []prometheus.Collector{k.objects, k.pauseGauge()}, Applied: k.noteFreedGarbage,
+	}
+}
+
+func (k *Keeper) noteFreedGarbage(result fsm.Result) {
+	if _, isFreed := result.Response.(*pb.FreeGarbageResponse); isFreed {
+		k.isRetryWanted.Store(true)
 	}
 }
 
 func (k *Keeper) lead() func(context.Context) {
 	mover, scrubs := k.newMover(), &scrubScheduler{Keeper: k, polled: time.Now(), unsaved: make(map[string]schedule)}
+	sweeper := &sweeper{Keeper: k}
 	reminder := rate.Sometimes{Interval: pauseReminder}
 	return func(ctx context.Context) {
 		if k.reportsPause() {
@@ -72,7 +84,7 @@ func (k *Keeper) lead() func(context.Context) {
 		v := k.backend.View(command.Caller{})
 		defer v.Close()
 		now := k.backend.Clock().Now().UnixNano()
-		k.sweeps.Start(ctx, "", func() bool { return !k.stores.DeletionsPaused() && hasGarbage(v, now) }, k.countFailures(k.sweep))
+		k.sweeps.Start(ctx, "", func() bool { return !k.stores.DeletionsPaused() && sweeper.isDue(v, now) }, k.countFailures(sweeper.round))
 		k.moves.Start(ctx, "", func() bool { return hasMoves(v) }, k.countFailures(mover.round))
 		k.scrubs.Start(ctx, "", scrubs.due, k.countFailures(scrubs.round))
 	}

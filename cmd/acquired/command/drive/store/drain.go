@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -103,7 +104,8 @@ func garbageCommand(g *cli.Globals) *cobra.Command {
 		Short: "Show or free the deleted files that stores keep for their grace period",
 		Long: `garbage adds up the objects of deleted and moved files. They count against no quota, but stay in the store
 so that an older backup of the cluster finds its files. --free deletes them now: take a new backup
-afterwards. It requires Admin on /resource/storage.`,
+afterwards. Objects that a bucket has locked, or keeps as versions, stay listed and are retried; --free
+retries them at once. It requires Admin on /resource/storage.`,
 		Example: "  acquired drive store garbage\n  acquired drive store garbage old --free",
 		Args:    cli.Arguments(0, 1, "at most NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -146,12 +148,18 @@ func sumGarbage(ctx context.Context, c *client.Client, store string) (cli.Shape,
 	return cli.Answer{Message: total.ProtoReflect(), Print: printGarbage}, nil
 }
 
+// overdueAfter is longer than the leader normally takes to delete garbage that is due.
+const overdueAfter = 10 * time.Minute
+
 func printGarbage(w io.Writer, answer proto.Message) {
 	cli.Row(w, "STORE", "TIER", "OBJECTS", "SIZE", "GONE BY")
 	for _, t := range answer.(*pb.StoreGarbageResponse).Tiers {
 		due := "-"
 		if t.Objects > 0 {
 			due = cli.FormatUnix(t.LastDueUnixNanos / 1e9)
+		}
+		if t.LastDueUnixNanos > 0 && time.Since(time.Unix(0, t.LastDueUnixNanos)) > overdueAfter {
+			due += " (overdue)"
 		}
 		cli.Row(w, t.Store, t.Tier, cli.Number(t.Objects), textfile.FormatSize(t.Bytes), due)
 	}
