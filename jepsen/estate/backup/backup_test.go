@@ -73,6 +73,15 @@ func TestRebuildFromAScheduledBackup(t *testing.T) {
 		t.Errorf("the public bucket has %s, want nothing", object.Key)
 	}
 
+	// doctor finds a store that has become public after it was tested.
+	testutil.NoError(t, s3.SetBucketPolicy(t.Context(), "public", ""))
+	lost.Run("drive", "store", "put", "main", "--s3", store.Getenv("S3"), "--bucket", "public", "--key-file", write("s3", id+" "+secret))
+	testutil.NoError(t, s3.SetBucketPolicy(t.Context(), "public", publicRead))
+	if said, _ := lost.Command(t.Context(), "cluster", "doctor").CombinedOutput(); !bytes.Contains(said, []byte("anyone can read bucket public")) {
+		t.Errorf("doctor printed %s, want a finding about the public bucket", said)
+	}
+	lost.Run("drive", "store", "rm", "main")
+
 	metrics := "127.0.0.1:" + strconv.Itoa(cluster.FreePorts(t, 1))
 	schedule := lost.Command(context.Background(), "cluster", "backup", "s3://backups/site", "--s3", store.Getenv("S3"), "--key-file", write("s3", id+" "+secret),
 		"--every", "1s", "--keep", "2", "--keep-daily", "0", "--recipient", identity.Recipient().String(), "--metrics", metrics, "--context", contextFile)
@@ -110,7 +119,7 @@ func TestRebuildFromAScheduledBackup(t *testing.T) {
 	lost.Node("node1").Kill()
 
 	// At most one more backup is under way, so the newest cannot be deleted.
-	for object := range s3.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Recursive: true}) {
+	for object := range s3.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Prefix: "site/acquired-"}) {
 		first = object.Key
 	}
 	content := testutil.Must(io.ReadAll(testutil.Must(s3.GetObject(t.Context(), "backups", first, minio.GetObjectOptions{}))))

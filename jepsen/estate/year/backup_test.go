@@ -23,7 +23,7 @@ func (y *year) backUp() {
 	stop := y.start("acquired --context backup.context cluster backup s3://backups/centre --s3 %s --key-file s3.key --recipient %s --every 1h",
 		y.Store.Getenv("S3"), identity.Recipient())
 	poll.Await(y.t, func() error {
-		for object := range y.S3.ListObjectsIter(y.t.Context(), "backups", minio.ListObjectsOptions{Recursive: true}) {
+		for object := range y.S3.ListObjectsIter(y.t.Context(), "backups", minio.ListObjectsOptions{Prefix: "centre/acquired-"}) {
 			return y.S3.FGetObject(y.t.Context(), "backups", object.Key, y.path("backup.tar.age"), minio.GetObjectOptions{})
 		}
 		return errors.New("there is no backup")

@@ -41,7 +41,7 @@ file that was archived last. If it is interrupted, run it again. It requires Adm
 			if err != nil {
 				return err
 			}
-			destination, err := flags.Open(args[0])
+			destination, err := flags.Open(args[0], func(warning string) { cli.Warn(cmd, warning) })
 			if err != nil {
 				return err
 			}
@@ -97,7 +97,8 @@ func pruneCommand(g *cli.Globals) *cobra.Command {
 		Short: "Delete the oldest files of the audit archive",
 		Long: `prune verifies the archive, and permanently deletes the files that have only lines before a time.
 It leaves a signed checkpoint, from which audit verify starts, and the audit log records the deletion.
-If it is interrupted, run it again. It requires Admin on /.`,
+In a bucket it deletes all their versions, and fails if one stays. If it fails or is interrupted, run
+it again. It requires Admin on /.`,
 		Example: "  acquired audit prune /srv/audit --until -3650d",
 		Args:    cli.Arguments(1, 1, "ARCHIVE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -105,7 +106,7 @@ If it is interrupted, run it again. It requires Admin on /.`,
 			if err != nil {
 				return err
 			}
-			location, err := flags.Open(args[0])
+			location, err := flags.Open(args[0], func(warning string) { cli.Warn(cmd, warning) })
 			if err != nil {
 				return err
 			}

@@ -54,7 +54,7 @@ the files, back to the first line or a signed checkpoint. That requires Read on 
   acquired audit verify /srv/audit`,
 		Args: cli.Arguments(1, 1, "DIR"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			location, err := flags.Open(args[0])
+			location, err := flags.Open(args[0], func(warning string) { cli.Warn(cmd, warning) })
 			if err != nil {
 				return err
 			}

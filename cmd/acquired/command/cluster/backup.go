@@ -37,12 +37,15 @@ func backupCommand(g *cli.Globals) *cobra.Command {
 older backups there according to --keep and --keep-daily. With --every it runs until interrupted.
 It requires Backup or Admin on /.
 
+It refuses a bucket that anyone can read. In a bucket with versioning, it deletes all versions of an
+older backup. One that is locked stays, with a warning, until a later run can delete it.
+
 With --recipient, backups are encrypted with age, and only the recipients' identities can read them.`,
 		Example: `  acquired cluster backup /srv/backups --every 1h --recipient age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p
   acquired cluster backup s3://backups/acquired --s3 https://s3.example.org --key-file s3.key`,
 		Args: cli.Arguments(1, 1, "DESTINATION"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.parse(args[0], cmd.Flags().Changed("every")); err != nil {
+			if err := f.parse(cmd, args[0]); err != nil {
 				return err
 			}
 			file, _, err := g.AwaitContextFile(cmd.Context())
@@ -93,7 +96,8 @@ type savedBackup struct {
 func (s savedBackup) Table(w io.Writer) { cli.Row(w, "Saved and verified "+s.Name) }
 
 // parse validates the flags, and sets the recipients and destination of the schedule.
-func (f *backupFlags) parse(destination string, scheduled bool) (err error) {
+func (f *backupFlags) parse(cmd *cobra.Command, destination string) (err error) {
+	scheduled := cmd.Flags().Changed("every")
 	switch {
 	case f.Keep < 1 || f.KeepDaily < 0:
 		return cli.Usage("--keep must be at least 1, and --keep-daily at least 0")
@@ -104,7 +108,7 @@ func (f *backupFlags) parse(destination string, scheduled bool) (err error) {
 	if err != nil {
 		return err
 	}
-	f.To, err = f.destination.Open(destination)
+	f.To, err = f.destination.Open(destination, func(warning string) { cli.Warn(cmd, warning) })
 	return err
 }
 

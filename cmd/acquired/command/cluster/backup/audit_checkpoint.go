@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,10 +10,12 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 
+	"acquired/cmd/acquired/cli"
 	"acquired/fsm/audit"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/files/blob"
 )
 
 // A checkpoint is a note, signed by the cluster, that states a position in the audit log's hash chain. It replaces
@@ -171,7 +174,8 @@ func readCheckpoint(ctx context.Context, from Destination, at *pb.AuditPosition)
 }
 
 // Prune replaces the files that have only lines before a time with a checkpoint. It returns how many
-// files it deleted, and updates a.Pruned.
+// files it deleted, and updates a.Pruned. It also deletes the versions that earlier runs have left in a bucket, and
+// fails if one stays.
 func (a *AuditArchive) Prune(ctx context.Context, untilUnixNanos int64) (files uint64, err error) {
 	newest := slices.IndexFunc(a.files, func(f archiveFile) bool { return f.time < untilUnixNanos })
 	if newest >= 0 {
@@ -185,16 +189,33 @@ func (a *AuditArchive) Prune(ctx context.Context, untilUnixNanos int64) (files u
 	if err != nil {
 		return 0, err
 	}
-	own, err := a.filesBeforeCheckpoint(ctx, names)
+	// Without the permission to list versions, the files are still hidden, so that a lifecycle rule can expire them.
+	hidden, refusal := a.destination.listHidden(ctx, "audit-")
+	if refusal != nil && !blob.IsKept(refusal) {
+		return 0, refusal
+	}
+	names = append(names, hidden...)
+	own, err := a.filesBeforeCheckpoint(ctx, names, hidden)
 	if err != nil {
 		return 0, err
 	}
-	// The oldest goes first, so that the run after an interruption can still follow the chain to the rest.
+	// The oldest goes first, and a locked file ends the run, so that the next run can still follow the chain to the rest.
 	for _, name := range slices.Backward(own) {
-		if err := a.destination.remove(ctx, name); err != nil {
+		err := a.destination.remove(ctx, name)
+		if err == nil {
+			files++
+			continue
+		}
+		if !blob.IsKept(err) {
 			return files, err
 		}
-		files++
+		refusal = cmp.Or(refusal, err)
+		if blob.IsLocked(err) {
+			break
+		}
+	}
+	if refusal != nil {
+		return files, errNotPruned(len(own)-int(files), refusal)
 	}
 	for _, name := range names {
 		var lines uint64
@@ -206,17 +227,36 @@ func (a *AuditArchive) Prune(ctx context.Context, untilUnixNanos int64) (files u
 	return files, nil
 }
 
+func errNotPruned(left int, refusal error) error {
+	problem := "the bucket may still have versions of pruned files"
+	if left > 0 {
+		problem = "the bucket still has " + cli.Count(left, "pruned file")
+	}
+	return cli.WithHint(fault.Conflict.New("%s: %v", problem, refusal), "run this command again when the bucket allows the deletion")
+}
+
 // filesBeforeCheckpoint follows the chain back from the checkpoint while its files are among the names, and returns
 // them, newest first. Any other file may be the only copy of another cluster's lines.
-func (a *AuditArchive) filesBeforeCheckpoint(ctx context.Context, names []string) (own []string, err error) {
+func (a *AuditArchive) filesBeforeCheckpoint(ctx context.Context, names, hidden []string) (own []string, err error) {
 	at := a.checkpoint
 	for at.GetLines() > 0 && slices.Contains(names, auditFile(at)) {
 		own = append(own, auditFile(at))
-		if at, err = verifyAuditFile(ctx, a.destination, at); err != nil {
+		from := a.destination
+		if slices.Contains(hidden, auditFile(at)) {
+			from = hiddenFiles{from}
+		}
+		if at, err = verifyAuditFile(ctx, from, at); err != nil {
 			return nil, err
 		}
 	}
 	return own, nil
+}
+
+// hiddenFiles opens the hidden files of a destination.
+type hiddenFiles struct{ Destination }
+
+func (h hiddenFiles) open(ctx context.Context, name string) (io.ReadCloser, error) {
+	return h.openHidden(ctx, name)
 }
 
 func (a *AuditArchive) storeCheckpoint(ctx context.Context, through *pb.AuditPosition) error {

@@ -2,11 +2,13 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/files/blob"
 	"acquired/server/store/snapshotfile"
 )
 
@@ -75,7 +78,7 @@ func (s *Schedule) backUpIfDue(ctx context.Context) (time.Duration, error) {
 
 // Once makes one backup and returns its name. Older ones are deleted only after it is stored.
 func (s *Schedule) Once(ctx context.Context) (string, error) {
-	name := "acquired-" + s.Cluster + "-" + time.Now().UTC().Format(timeInName) + ".tar"
+	name := s.namePrefix() + time.Now().UTC().Format(timeInName) + ".tar"
 	if len(s.Recipients) > 0 {
 		name += ".age"
 	}
@@ -100,16 +103,80 @@ func (s *Schedule) Once(ctx context.Context) (string, error) {
 	if err := Confirm(ctx, s.API, <-savedIndex); err != nil {
 		s.Log.WarnContext(ctx, "the backup was not confirmed", "error", err)
 	}
-	all, err := s.stored(ctx)
-	for _, old := range outdated(all, s.Keep, s.KeepDaily) {
-		if old.name != name {
-			err = errors.Join(err, s.To.remove(ctx, old.name))
+	if err := s.deleteOutdated(ctx, name); err != nil {
+		return name, fmt.Errorf("saved %s, but could not delete older backups: %w", name, err)
+	}
+	return name, nil
+}
+
+// deleteOutdated deletes the backups that retention does not keep, except the one just saved. It only warns of those
+// that a bucket refuses to delete: a site may lock its backups on purpose, and the next run finds them again.
+func (s *Schedule) deleteOutdated(ctx context.Context, saved string) error {
+	visible, err := s.stored(ctx)
+	if err != nil {
+		return err
+	}
+	var result removal
+	old := slices.DeleteFunc(outdated(visible, s.Keep, s.KeepDaily), func(b stored) bool { return b.name == saved })
+	result.removeAll(ctx, s.To, old)
+
+	hiddenNames, err := s.To.listHidden(ctx, s.namePrefix())
+	if blob.IsKept(err) {
+		result.refusal, err = cmp.Or(result.refusal, err), nil
+	}
+	hidden := outdatedHidden(visible, s.parseNames(hiddenNames), s.Keep, s.KeepDaily)
+	result.removeAll(ctx, s.To, hidden)
+
+	if result.refusal != nil {
+		s.Log.WarnContext(ctx, "the bucket keeps outdated backups", "at_least", result.left, "reason", result.refusal)
+	}
+	return errors.Join(result.failure, err)
+}
+
+// outdatedHidden returns the hidden backups that retention would not keep if they were visible, newest first. A recent
+// one may have been deleted by mistake or by an attacker, and its version is then the way to get it back.
+func outdatedHidden(visible, hidden []stored, keep, keepDaily int) []stored {
+	isVisible := make(map[string]bool)
+	for _, b := range visible {
+		isVisible[b.name] = true
+	}
+	hidden = slices.DeleteFunc(hidden, func(b stored) bool { return isVisible[b.name] }) // this run has just hidden it
+	all := slices.Concat(visible, hidden)
+	sortNewestFirst(all)
+	return slices.DeleteFunc(outdated(all, keep, keepDaily), func(b stored) bool { return isVisible[b.name] })
+}
+
+// maxRefusals is how many refused deletions end an attempt to delete a list of backups. A bucket that locks hourly
+// backups for a year would otherwise get thousands of useless requests after each backup.
+const maxRefusals = 20
+
+// removal is the outcome of deleting backups.
+type removal struct {
+	// left counts the backups that were refused, or not tried after too many refusals.
+	left int
+	// refusal is the first reason why a bucket keeps a backup, and failure joins all other errors.
+	refusal, failure error
+}
+
+// removeAll deletes backups that are sorted newest first. It starts with the oldest, whose locks end first. After half
+// of maxRefusals it continues in random order, so that a few long locks cannot shield the other backups for ever.
+func (r *removal) removeAll(ctx context.Context, from Destination, backups []stored) {
+	refusals := 0
+	for len(backups) > 0 && refusals < maxRefusals {
+		next := len(backups) - 1
+		if refusals >= maxRefusals/2 {
+			next = rand.IntN(len(backups))
+		}
+		err := from.remove(ctx, backups[next].name)
+		backups = slices.Delete(backups, next, next+1)
+		if blob.IsKept(err) {
+			refusals++
+			r.refusal = cmp.Or(r.refusal, err)
+		} else {
+			r.failure = errors.Join(r.failure, err)
 		}
 	}
-	if err != nil {
-		err = fmt.Errorf("saved %s, but could not delete older backups: %w", name, err)
-	}
-	return name, err
+	r.left += refusals + len(backups)
 }
 
 func (s *Schedule) write(ctx context.Context, to io.Writer) (index uint64, err error) {
@@ -183,21 +250,31 @@ type stored struct {
 	at   time.Time
 }
 
-// stored returns the cluster's backups at the destination, newest first. It ignores other files, so they are never
+func (s *Schedule) namePrefix() string { return "acquired-" + s.Cluster + "-" }
+
+// stored returns the cluster's backups at the destination, newest first.
+func (s *Schedule) stored(ctx context.Context) ([]stored, error) {
+	names, err := s.To.list(ctx, s.namePrefix())
+	return s.parseNames(names), err
+}
+
+// parseNames returns the cluster's backups among some files, newest first. It ignores other files, so they are never
 // deleted. It also ignores backups that a wrong clock has dated in the future, so that they neither delay the next
 // backup nor displace real ones.
-func (s *Schedule) stored(ctx context.Context) (all []stored, err error) {
-	prefix := "acquired-" + s.Cluster + "-"
-	names, err := s.To.list(ctx, prefix)
+func (s *Schedule) parseNames(names []string) (all []stored) {
 	for _, name := range names {
-		rest := strings.TrimSuffix(strings.TrimPrefix(name, prefix), ".age")
+		rest := strings.TrimSuffix(strings.TrimPrefix(name, s.namePrefix()), ".age")
 		stamp, ok := strings.CutSuffix(rest, ".tar")
 		if at, err := time.Parse(timeInName, stamp); ok && err == nil && !at.After(time.Now()) {
 			all = append(all, stored{name, at})
 		}
 	}
+	sortNewestFirst(all)
+	return all
+}
+
+func sortNewestFirst(all []stored) {
 	slices.SortFunc(all, func(a, b stored) int { return b.at.Compare(a.at) })
-	return all, err
 }
 
 // outdated returns the backups that retention does not keep. all is sorted newest first.

@@ -90,7 +90,7 @@ func TestOnlyAStalledUploadTimesOut(t *testing.T) {
 
 func TestStandardOutputIsNotADestination(t *testing.T) {
 	t.Parallel()
-	if to, err := new(DestinationFlags).Open("-"); err == nil {
+	if to, err := new(DestinationFlags).Open("-", nil); err == nil {
 		t.Errorf("got the directory %v", to)
 	}
 }

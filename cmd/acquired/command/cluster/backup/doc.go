@@ -5,5 +5,6 @@
 // cluster, and then deletes outdated backups. [ArchiveAudit] moves old audit lines out of the cluster, into files
 // that form a hash chain.
 //
-// Read backup.go and destination.go for snapshots, and audit.go and then audit_checkpoint.go for archives.
+// Read backup.go, destination.go and bucket.go for snapshots, and audit.go and then audit_checkpoint.go for
+// archives.
 package backup

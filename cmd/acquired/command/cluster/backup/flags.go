@@ -19,8 +19,9 @@ func (f *DestinationFlags) Register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.keyFile, "key-file", "", "file with the S3 access key id and secret key, readable only by you")
 }
 
-// Open returns the destination at a location: a directory, or s3://BUCKET/PREFIX.
-func (f *DestinationFlags) Open(location string) (Destination, error) {
+// Open returns the destination at a location: a directory, or s3://BUCKET/PREFIX. It calls warn if it cannot tell
+// whether a bucket that it writes to is private.
+func (f *DestinationFlags) Open(location string, warn func(warning string)) (Destination, error) {
 	isBucket := strings.HasPrefix(location, "s3://")
 	// A bucket requires both --s3 and --key-file, and a directory allows neither.
 	flagsMatch := isBucket == (f.endpoint != "") && isBucket == (f.keyFile != "")
@@ -38,7 +39,7 @@ func (f *DestinationFlags) Open(location string) (Destination, error) {
 	if err != nil {
 		return nil, err
 	}
-	to, err := newBucket(location, f.endpoint, f.region, id, secret)
+	to, err := newBucket(location, f.endpoint, f.region, id, secret, warn)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err}
 	}
