@@ -3,10 +3,14 @@ package pki
 import (
 	"crypto/ecdsa"
 	"crypto/ed25519"
+	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
+	"math/big"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -112,4 +116,65 @@ func TestSiteCertificate(t *testing.T) {
 	stranger := caller(t, public, ProtocolGRPC, &foreign)
 	stranger.ServerName = "site.example.org"
 	checkRefused(t, "a client certificate from the site's CA", connect(t, server, stranger).server, "unknown authority")
+}
+
+func TestHTTPSChoosesTheCertificateByName(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	authority, public := newAuthority(t, "c1", now), newAuthority(t, "c1", now)
+	own, err := authority.IssueNode("n1", now, "n1.example.org", "shared.example.org", "192.0.2.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	credentials := loadCredentials(t, authority, own, now)
+	siteCertificate := func(template x509.Certificate) *tls.Certificate {
+		template.SerialNumber, template.NotBefore, template.NotAfter = big.NewInt(1), now, now.Add(time.Hour)
+		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+		if err != nil {
+			t.Fatal(err)
+		}
+		der, err := x509.CreateCertificate(rand.Reader, &template, public.certificate, key.Public(), public.key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
+	}
+	named := siteCertificate(x509.Certificate{DNSNames: []string{"site.example.org", "*.files.example.org", "shared.example.org"}})
+	forAddress := siteCertificate(x509.Certificate{IPAddresses: []net.IP{net.IPv4(192, 0, 2, 9)}})
+	commonNameOnly := siteCertificate(x509.Certificate{Subject: pkix.Name{CommonName: "site.example.org"}})
+
+	tests := []struct {
+		site     *tls.Certificate
+		name     string
+		wantSite bool
+	}{
+		{named, "site.example.org", true},
+		{named, "SITE.example.org", true},
+		{named, "a.files.example.org", true},
+		{named, "shared.example.org", true},
+		{named, "n1.example.org", false},
+		{named, "192.0.2.1", false},
+		{named, ServerName("c1"), false},
+		{forAddress, "192.0.2.9", true},
+		{forAddress, "n1.example.org", false},
+		{commonNameOnly, "site.example.org", true},
+		{nil, "site.example.org", false},
+	}
+	for _, tt := range tests {
+		for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+			if version == tls.VersionTLS12 && credentials.isInternalName(tt.name) {
+				continue
+			}
+			var gotSite bool
+			client := &tls.Config{ServerName: tt.name, MaxVersion: version, InsecureSkipVerify: true}
+			client.VerifyConnection = func(state tls.ConnectionState) error {
+				gotSite = state.PeerCertificates[0].CheckSignatureFrom(public.certificate) == nil
+				return nil
+			}
+			got := connect(t, credentials.HTTPSServerTLS(func() *tls.Certificate { return tt.site }), client)
+			if got.client != nil || gotSite != tt.wantSite {
+				t.Errorf("%s over %s: got the site's certificate: %t, and %v; want %t", tt.name, tls.VersionName(version), gotSite, got.client, tt.wantSite)
+			}
+		}
+	}
 }

@@ -2,6 +2,7 @@ package pki
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -85,9 +86,10 @@ var publicCiphers = []uint16{
 // A client that requests one of the node's internal DNS names (by SNI) gets the node's certificate, must
 // use TLS 1.3, and may present a client certificate of this cluster.
 //
-// Any other client gets the public certificate from the callback, or the node's if that returns nil, and may
-// use TLS 1.2. It is not asked for a client certificate, because a browser would prompt its user.
-func (c *Credentials) HTTPSServerTLS(other func() *tls.Certificate) *tls.Config {
+// Any other client gets the site's certificate or the node's, depending on the name that it requests, and may
+// use TLS 1.2. It is not asked for a client certificate, because a browser would prompt its user. site returns
+// nil if the site has no certificate.
+func (c *Credentials) HTTPSServerTLS(site func() *tls.Certificate) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
@@ -95,10 +97,7 @@ func (c *Credentials) HTTPSServerTLS(other func() *tls.Certificate) *tls.Config 
 			if c.isInternalName(hello.ServerName) {
 				return current.https, nil
 			}
-			certificate := other()
-			if certificate == nil {
-				certificate = &current.certificate
-			}
+			certificate := chooseCertificate(hello.ServerName, site(), &current.certificate)
 			return &tls.Config{
 				MinVersion:             tls.VersionTLS12,
 				CipherSuites:           publicCiphers,
@@ -108,6 +107,41 @@ func (c *Credentials) HTTPSServerTLS(other func() *tls.Certificate) *tls.Config 
 			}, nil
 		},
 	}
+}
+
+// chooseCertificate returns the certificate for a client of the HTTPS port that requests the name by SNI.
+func chooseCertificate(name string, site, node *tls.Certificate) *tls.Certificate {
+	if site == nil {
+		return node
+	}
+	if name == "" {
+		// A client that dials an IP address sends no name. Behind NAT or a load balancer, the local address does
+		// not tell which one it dialled.
+		if len(leafOf(site).IPAddresses) > 0 {
+			return site
+		}
+		return node
+	}
+	// A name that neither has gets the site's, because some clients still accept it by its common name.
+	if leafOf(site).VerifyHostname(name) != nil && leafOf(node).VerifyHostname(name) == nil {
+		return node
+	}
+	return site
+}
+
+// leafOf returns the first certificate of a chain, or one without names if that is malformed.
+func leafOf(chain *tls.Certificate) *x509.Certificate {
+	if chain.Leaf != nil {
+		return chain.Leaf
+	}
+	if len(chain.Certificate) == 0 {
+		return new(x509.Certificate)
+	}
+	leaf, err := x509.ParseCertificate(chain.Certificate[0])
+	if err != nil {
+		return new(x509.Certificate)
+	}
+	return leaf
 }
 
 // serverConfig returns the server configuration for one protocol. Session tickets are disabled, because a
