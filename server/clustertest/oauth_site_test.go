@@ -43,11 +43,17 @@ type openIDSite struct {
 }
 
 func testProvider(t *testing.T, test func(*testing.T, *openIDSite)) {
+	testProviderWithRotation(t, 0, test)
+}
+
+// testProviderWithRotation is testProvider with keys that sign for the given time, or 0 for the default.
+func testProviderWithRotation(t *testing.T, keyRotation time.Duration, test func(*testing.T, *openIDSite)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &openIDSite{t: t, certificate: webCertificate(t)}
 		s.Cluster = servertest.Start(t, servertest.Options{Configure: func(c *server.Config) {
 			c.Timing = server.Timing{Heartbeat: 10 * time.Second, Commit: 400 * time.Millisecond} // few messages in many minutes
+			c.Timing.KeyRotation = keyRotation
 			c.HTTPS = &server.HTTPSConfig{Listen: c.Node + ":7404", URL: console, Certificate: s.certificate}
 		}})
 		s.operator = s.Dial()

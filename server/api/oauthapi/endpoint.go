@@ -53,13 +53,13 @@ func (p *Provider) endpoint(serve func(*http.Request) (object, error)) http.Hand
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
 		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
+		w.Header().Set("Cache-Control", "no-store") // first, so that jwks can replace it
 		body, err := serve(r.WithContext(ctx))
 		status := http.StatusOK
 		if err != nil {
 			status, body = p.errorResponse(w.Header(), err)
 		}
 		w.Header().Set("Content-Type", "application/json")
-		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.WriteHeader(status)
 		_ = json.NewEncoder(w).Encode(body) // fails only if the client has gone

@@ -22,16 +22,13 @@ type hint struct {
 // So are tokens with an unknown key, which are marked unverified.
 func (p *Provider) verifyHint(v *command.ReadView, now int64, text string) (h hint, ok bool) {
 	signed, err := jose.ParseSignedCompact(text, []jose.SignatureAlgorithm{jose.RS256})
+	if err != nil || isGatewayToken(signed) {
+		return h, false
+	}
+	keys, err := p.publicKeys(v, now)
 	if err != nil {
 		return h, false
 	}
-	p.keys.mu.Lock()
-	set, err := p.openKeys(v, now)
-	p.keys.mu.Unlock()
-	if err != nil {
-		return h, false
-	}
-	keys := jose.JSONWebKeySet{Keys: set.public}
 	payload, err := signed.Verify(keys)
 	if id := signed.Signatures[0].Header.KeyID; id != "" && len(keys.Key(id)) == 0 {
 		payload, err, h.unverified = signed.UnsafePayloadWithoutVerification(), nil, true

@@ -21,8 +21,11 @@ type presented struct {
 // resolve reports whether the text is an unexpired access or refresh token of an active grant.
 func (p *Provider) resolve(v *command.ReadView, now int64, text string) (t presented, ok bool) {
 	t.GrantToken = &statev1.GrantToken{}
-	// A token that is neither a sealed refresh token nor a sealed access token may be a credential for the API.
-	if t.isRefresh = p.open(v, kindRefresh, text, t.GrantToken); !t.isRefresh && !p.open(v, kindAccess, text, t.GrantToken) {
+	switch {
+	case p.open(v, kindRefresh, text, t.GrantToken):
+		t.isRefresh = true
+	case p.open(v, kindAccess, text, t.GrantToken), p.openGatewayToken(v, now, text, t.GrantToken):
+	default: // it may be a credential for the API
 		claims, err := p.authn.VerifyCredential(v, text)
 		if err != nil || claims.Method != command.ByOAuth || claims.Delegated {
 			return t, false

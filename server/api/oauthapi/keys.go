@@ -8,8 +8,10 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/go-jose/go-jose/v4"
 
@@ -17,16 +19,18 @@ import (
 	"acquired/fsm/identity"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
-	"acquired/server/auth/token"
 )
 
-// This file manages the RSA keys that sign ID tokens. Each of the cluster's signing keys gets its own ID token key,
-// so both rotate together. The private keys are stored sealed (encrypted), and are created on first use.
+// This file manages the RSA keys that sign ID tokens and the access tokens for gateways. Each of the cluster's signing
+// keys gets its own ID token key, so both rotate together. The private keys are stored sealed (encrypted), and are
+// created on first use.
 
 const (
 	rsaBits = 2048
 	// keyOwner binds a sealed key to its use.
 	keyOwner = "an ID token key"
+	// maxKeySetAge is how long clients may cache the public keys, and so how long they may trust a revoked one.
+	maxKeySetAge = 5 * time.Minute
 )
 
 // idTokenKeys caches the keys that sign ID tokens.
@@ -43,8 +47,8 @@ type idTokenKeys struct {
 type keySet struct {
 	public []jose.JSONWebKey
 	signer *jose.JSONWebKey
-	// accessTokenKeys are the public halves of those signing keys themselves. They never verify an ID token.
-	accessTokenKeys []jose.JSONWebKey
+	// completeFor is how long only these keys will sign, unless one is revoked.
+	completeFor time.Duration
 	// missing lists the current and future signing keys that have no ID token key yet.
 	missing []string
 }
@@ -77,7 +81,6 @@ func (p *Provider) openKeys(v *command.ReadView, now int64) (keySet, error) {
 		if k.Revoked {
 			continue
 		}
-		set.accessTokenKeys = append(set.accessTokenKeys, token.JWK(k.Public))
 		sealed, exists := identity.IDTokenKey(v, k.ID)
 		if !exists {
 			if k.Active >= signer.Active && identity.HasClients(v) {
@@ -96,6 +99,8 @@ func (p *Provider) openKeys(v *command.ReadView, now int64) (keySet, error) {
 		if k.ID == signer.ID {
 			set.signer = key
 		}
+		untilSuccessor := time.Duration(k.Active-now) + p.keyring.RotationPeriod()
+		set.completeFor = max(set.completeFor, untilSuccessor)
 	}
 	p.keys.opened = opened
 	return set, nil
@@ -140,11 +145,29 @@ func (p *Provider) createKey(ctx context.Context, signingKey string) error {
 	return p.server.ForwardSystem(ctx, identity.PutIDTokenKey.Name, req)
 }
 
-// jwks publishes the keys of ID tokens and of access tokens. Neither kind of token can pass for the other, because
-// they differ in issuer, audience, algorithm and key. The ID token keys come first, for clients that try only the first.
-func (p *Provider) jwks(r *http.Request) (object, error) {
-	set, err := p.currentKeys(r.Context())
-	return object{"keys": append(set.public, set.accessTokenKeys...)}, err
+// jwks publishes the keys. A cached copy expires before a key that it lacks begins to sign, even if the leader is
+// late in creating that key.
+func (p *Provider) jwks(w http.ResponseWriter, r *http.Request) {
+	p.endpoint(func(r *http.Request) (object, error) {
+		set, err := p.currentKeys(r.Context())
+		if err != nil {
+			return nil, err
+		}
+		maxAge := min(maxKeySetAge, set.completeFor) / time.Second
+		isComplete := set.signer != nil && len(set.missing) == 0
+		if isComplete && maxAge > 0 {
+			w.Header().Set("Cache-Control", fmt.Sprintf("public, max-age=%d", int(maxAge)))
+		}
+		return object{"keys": set.public}, nil
+	}).ServeHTTP(w, r)
+}
+
+// publicKeys returns the keys that verify the provider's tokens in the view.
+func (p *Provider) publicKeys(v *command.ReadView, now int64) (jose.JSONWebKeySet, error) {
+	p.keys.mu.Lock()
+	defer p.keys.mu.Unlock()
+	set, err := p.openKeys(v, now)
+	return jose.JSONWebKeySet{Keys: set.public}, err
 }
 
 // signingKey returns the key that signs ID tokens now.
@@ -156,8 +179,14 @@ func (p *Provider) signingKey(ctx context.Context) (*jose.JSONWebKey, error) {
 	return set.signer, err
 }
 
-func signIDToken(key *jose.JSONWebKey, claims object) (string, error) {
-	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: key}, new(jose.SignerOptions).WithType("JWT"))
+// The "typ" headers of the tokens that these keys sign.
+const (
+	typeIDToken      jose.ContentType = "JWT"
+	typeGatewayToken jose.ContentType = "at+jwt"
+)
+
+func signToken(key *jose.JSONWebKey, kind jose.ContentType, claims object) (string, error) {
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: key}, new(jose.SignerOptions).WithType(kind))
 	if err != nil {
 		return "", err
 	}

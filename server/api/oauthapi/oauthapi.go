@@ -67,7 +67,7 @@ func (p *Provider) Routes() map[string]http.Handler {
 	return map[string]http.Handler{
 		"GET /.well-known/openid-configuration":       anyOrigin(p.endpoint(p.discovery)),
 		"GET /.well-known/oauth-authorization-server": anyOrigin(p.endpoint(p.discovery)),
-		"GET /oauth/jwks":                             anyOrigin(p.endpoint(p.jwks)),
+		"GET /oauth/jwks":                             anyOrigin(http.HandlerFunc(p.jwks)),
 		"POST /oauth/token":                           p.clientEndpoint(p.token),
 		"POST /oauth/device":                          p.clientEndpoint(p.beginDeviceFlow),
 		"POST /oauth/introspect":                      p.clientEndpoint(p.introspect),
@@ -90,8 +90,6 @@ func (p *Provider) discovery(*http.Request) (object, error) {
 		"end_session_endpoint":          p.issuer + "/oauth/logout",
 		"jwks_uri":                      p.issuer + "/oauth/jwks",
 
-		// The first is not called access_token_issuer, because clients recognize AD FS by that name.
-		"gateway_issuer":   token.Audience(p.cluster),
 		"gateway_audience": token.GatewayAudience(p.cluster),
 
 		"scopes_supported":         scopes,

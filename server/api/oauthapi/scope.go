@@ -20,8 +20,7 @@ const (
 	scopeProfile = "profile"
 	scopeEmail   = "email"
 	scopeGroups  = "groups"
-	// scopeGateway gives an access token the audience that gateways require. A client must ask for it, because
-	// services that verify credentials expect the cluster's usual audience.
+	// scopeGateway asks for an access token that gateways accept, instead of one for the cluster's API.
 	scopeGateway = "acquired.gateway"
 )
 

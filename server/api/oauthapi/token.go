@@ -157,7 +157,7 @@ func (p *Provider) clientCredentials(r *clientRequest) (issuance, error) {
 
 // issue returns the tokens of a grant, with the claims of the current state.
 func (p *Provider) issue(ctx context.Context, i issuance, key *jose.JSONWebKey) (response object, err error) {
-	var idClaims object
+	var idClaims, gatewayClaims object
 	err = p.read(ctx, func(v *command.ReadView, now int64) error {
 		g, c, err := identity.ActiveGrant(v, i.grant, now)
 		if err != nil {
@@ -168,10 +168,11 @@ func (p *Provider) issue(ctx context.Context, i issuance, key *jose.JSONWebKey) 
 			g.Scopes = i.scopes
 		}
 		response = object{"token_type": "Bearer", "expires_in": (expires - now) / 1e9, "scope": strings.Join(g.Scopes, " ")}
+		claimsExpire := claimsValidUntil(v, now, &g, &c, expires)
 		if slices.Contains(g.Scopes, scopeOpenID) {
 			idClaims = userClaims(v, now, &g, &c)
 			idClaims["iss"], idClaims["aud"] = p.issuer, c.Workload.Path
-			idClaims["iat"], idClaims["exp"] = p.unix(now), p.unix(claimsValidUntil(v, now, &g, &c, expires))
+			idClaims["iat"], idClaims["exp"] = p.unix(now), p.unix(claimsExpire)
 			if g.Authenticated != 0 { // not every identity provider reports the login time
 				idClaims["auth_time"] = p.unix(g.Authenticated)
 			}
@@ -185,11 +186,19 @@ func (p *Provider) issue(ctx context.Context, i issuance, key *jose.JSONWebKey) 
 				return err
 			}
 		}
+		if slices.Contains(g.Scopes, scopeGateway) {
+			gatewayClaims = p.gatewayClaims(v, now, &g, &c, claimsExpire)
+			response["expires_in"] = (claimsExpire - now) / 1e9
+			return nil
+		}
 		response["access_token"], err = p.accessToken(ctx, v, &g, expires)
 		return err
 	})
 	if err == nil && idClaims != nil {
-		response["id_token"], err = signIDToken(key, idClaims)
+		response["id_token"], err = signToken(key, typeIDToken, idClaims)
+	}
+	if err == nil && gatewayClaims != nil {
+		response["access_token"], err = p.signGatewayToken(ctx, key, gatewayClaims)
 	}
 	return response, err
 }
@@ -201,9 +210,6 @@ func (p *Provider) accessToken(ctx context.Context, v *command.ReadView, g *iden
 		return p.seal(v, kindAccess, &statev1.GrantToken{Grant: g.ID, ExpiresUnixNanos: expires, Scopes: g.Scopes})
 	}
 	claims := token.Claims{ID: g.ID, Subject: string(g.Principal.Path), Method: command.ByOAuth, Scope: strings.Join(g.Scopes, " ")}
-	if slices.Contains(g.Scopes, scopeGateway) {
-		claims.Audience = token.GatewayAudience(p.cluster)
-	}
 	credential, err := p.authn.Issue(ctx, v, claims, tokenLifetime, expires)
 	return credential.GetToken(), err
 }

@@ -103,6 +103,11 @@ func CallerOfClaims(claims token.Claims) (caller command.Caller, err error) {
 // byOutsideToken is byCredential for a token from an external issuer, whose times are real time and not log time.
 func (a *Authenticator) byOutsideToken(ctx context.Context, v *command.ReadView, name, text string, shown time.Time) (caller command.Caller, newer bool, err error) {
 	issuer, ok := identity.IssuerNamed(v, name)
+	// Even an admin who trusts the cluster's own OpenID provider must not let gateways act as their users.
+	gateways := token.GatewayAudience(a.config.Cluster)
+	if (!ok || issuer.Audience == gateways) && claimsAudience(text, gateways) {
+		return caller, false, fault.Unauthenticated.New("an access token for gateways cannot be used to call the API: request one without the scope acquired.gateway")
+	}
 	if !ok {
 		return caller, true, fault.Unauthenticated.New("the issuer of the token is not trusted")
 	}
@@ -136,6 +141,12 @@ func (a *Authenticator) byOutsideToken(ctx context.Context, v *command.ReadView,
 		caller.Issued = claims.IssuedAt.UnixNano()
 	}
 	return caller, false, nil
+}
+
+// claimsAudience reports whether a token names exactly this audience. It does not verify the token.
+func claimsAudience(text, audience string) bool {
+	claims, err := token.ReadClaims(text, []string{"aud"})
+	return err == nil && claims["aud"] == audience
 }
 
 // issuerKeys returns the parsed keys of an issuer, and caches them.

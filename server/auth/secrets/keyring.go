@@ -71,6 +71,9 @@ func New(config Config, s *store.Store, log *slog.Logger) *Keyring {
 // PublicationLead returns how long a signing key is published before it signs.
 func (k *Keyring) PublicationLead() time.Duration { return min(keyPublished, k.config.KeyRotation/2) }
 
+// RotationPeriod returns how long a signing key signs. Its successor starts no sooner, unless it is revoked.
+func (k *Keyring) RotationPeriod() time.Duration { return k.config.KeyRotation }
+
 // RootKey returns the root key of the state.
 func (k *Keyring) RootKey(v *command.ReadView) (*seal.Root, error) {
 	stored, ok := identity.CurrentRootKey(v)

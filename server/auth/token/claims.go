@@ -36,7 +36,7 @@ func (c *verifiedToken) parse(name string, data []byte) error {
 		return err
 	}
 	c.claims.Audience, _ = members.text("aud")
-	if !c.claims.hasAudienceOf(name) {
+	if c.claims.Audience != name {
 		return fault.Unauthenticated.New("token audience must be exactly %s", name)
 	}
 	if err := c.claims.parseRoles(members); err != nil {

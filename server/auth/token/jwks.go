@@ -33,8 +33,8 @@ func isKeyID(id string) bool {
 	return ok && len(data) == crypto.SHA256.Size()
 }
 
-// JWK returns a signing key in the form in which the cluster publishes it.
-func JWK(public ed25519.PublicKey) jose.JSONWebKey {
+// publishedKey returns a signing key in the form in which the cluster publishes it.
+func publishedKey(public ed25519.PublicKey) jose.JSONWebKey {
 	return jose.JSONWebKey{Key: public, KeyID: KeyID(public), Algorithm: jwt.SigningMethodEdDSA.Alg(), Use: "sig"}
 }
 
@@ -43,7 +43,7 @@ func JWK(public ed25519.PublicKey) jose.JSONWebKey {
 func JWKS(keys []ed25519.PublicKey) ([]byte, error) {
 	set := jose.JSONWebKeySet{Keys: make([]jose.JSONWebKey, 0, len(keys))}
 	for n, key := range keys {
-		jwk := JWK(key)
+		jwk := publishedKey(key)
 		if jwk.KeyID == "" {
 			return nil, fmt.Errorf("key %d is not a valid Ed25519 public key", n+1)
 		}

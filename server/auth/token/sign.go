@@ -93,7 +93,7 @@ func Sign(cluster string, key SigningKey, claims Claims) (string, error) {
 		return "", fault.Invalid.New("the token's key id does not match the signing key %s", key.ID)
 	}
 	claims.Audience = cmp.Or(claims.Audience, Audience(cluster))
-	if !claims.hasAudienceOf(Audience(cluster)) {
+	if claims.Audience != Audience(cluster) {
 		return "", fault.Invalid.New("token audience is not %s", Audience(cluster))
 	}
 	if problem := claims.problem(); problem != "" {

@@ -45,7 +45,7 @@ type Claims struct {
 	// Subject is the path of the principal. It is never empty.
 	Subject string
 	// Audience names the cluster that issued the credential, which is the only one that accepts it:
-	// the result of [Audience], which is Sign's default, or of [GatewayAudience].
+	// the result of [Audience], which is Sign's default.
 	Audience string
 	// IssuedAt and ExpiresAt must be whole seconds. Verify returns them in UTC. The credential is invalid
 	// from ExpiresAt on.
@@ -93,17 +93,9 @@ func NewID() string {
 // Audience returns the value of the "iss" and "aud" claims in a cluster's credentials.
 func Audience(cluster string) string { return "acquired:" + cluster }
 
-// GatewayAudience returns the "aud" claim of an access token that is also meant for a gateway. A delegation never has
-// it, so a gateway that checks only the issuer and the audience refuses delegations.
-func GatewayAudience(cluster string) string { return Audience(cluster) + gatewaySuffix }
-
-const gatewaySuffix = ":gateway"
-
-// hasAudienceOf reports whether the audience is one that the issuer may give to these claims.
-func (c Claims) hasAudienceOf(issuer string) bool {
-	isAccessToken := c.Scope != "" && !c.Delegated
-	return c.Audience == issuer || isAccessToken && c.Audience == issuer+gatewaySuffix
-}
+// GatewayAudience returns the "aud" claim of the access tokens that a cluster issues for gateways. They are not
+// credentials, and no other token has this audience.
+func GatewayAudience(cluster string) string { return Audience(cluster) + ":gateway" }
 
 // LogValue implements [slog.LogValuer]. It identifies the credential without revealing a secret.
 func (c Claims) LogValue() slog.Value {

@@ -103,23 +103,19 @@ func TestForgedTokenIsGood(t *testing.T) {
 	}
 }
 
-func TestOnlyAnAccessTokenHasTheGatewayAudience(t *testing.T) {
+func TestNoCredentialHasTheGatewayAudience(t *testing.T) {
 	t.Parallel()
+	for name, claims := range map[string]Claims{"an access token": identity(), "a delegation": delegation()} {
+		claims.Audience, claims.Scope = GatewayAudience("demo"), "acquired"
+		if _, err := Sign("demo", signer(1), claims); err == nil {
+			t.Errorf("signed %s for a gateway", name)
+		}
+	}
 	verifier := newVerifier(t, "demo")
-	access := identity()
-	access.Audience, access.Scope = GatewayAudience("demo"), "acquired"
-	got, err := verifier.Verify(signed(t, access), now, known(1))
-	if err != nil || got.Audience != "acquired:demo:gateway" {
-		t.Errorf("got the audience %q and %v, want the gateway's", got.Audience, err)
-	}
-
-	delegated := delegation()
-	delegated.Audience, delegated.Scope = access.Audience, access.Scope
-	if _, err := Sign("demo", signer(1), delegated); err == nil {
-		t.Error("signed a delegation for a gateway")
-	}
 	login := goodClaims().with("aud", `"acquired:demo:gateway"`)
 	checkRefused(t, verifier, forge(goodHeader(), login), now, "audience must be exactly acquired:demo")
+	access := login.with("scope", `"acquired acquired.gateway"`)
+	checkRefused(t, verifier, forge(goodHeader(), access), now, "audience must be exactly acquired:demo")
 }
 
 func TestHeaderAttacks(t *testing.T) {
