@@ -124,7 +124,7 @@
 //   - Retries and timeouts: retry.go, timeout.go, silence.go.
 //   - Finding and choosing nodes: connection.go, members.go, failover.go, reconnect.go, generation.go.
 //   - Credentials: token_source.go, token.go, authorization.go, certificate.go, login.go, ssh.go.
-//   - Streams, paging and transactions: stream.go, follow.go, pages.go, transaction.go.
+//   - Streams, paging and transactions: stream.go, stream_failover.go, follow.go, pages.go, transaction.go.
 //   - Constants: operation.go, state.go.
 //   - Signed documents and requests: document.go, signed.go.
 package client

@@ -103,9 +103,8 @@ type follower struct {
 
 // A followStream is an open stream with its first message.
 type followStream struct {
-	grpc.ClientStream
-	first  *pb.FollowResponse
-	cancel context.CancelFunc
+	*stream
+	first *pb.FollowResponse
 }
 
 // run returns nil if the caller has left its loop.
@@ -128,11 +127,11 @@ func (f *follower) run(ctx context.Context) error {
 }
 
 // connect tries one node after another until one answers.
-func (f *follower) connect(ctx context.Context) (stream followStream, err error) {
+func (f *follower) connect(ctx context.Context) (opened followStream, err error) {
 	c := f.client
 	m, err := methodOf(pb.Live_Follow_FullMethodName)
 	if err != nil {
-		return stream, err
+		return opened, err
 	}
 	if level, _ := c.readOf(ctx, m); level == Any {
 		ctx = WithRead(ctx, Seen)
@@ -145,37 +144,15 @@ func (f *follower) connect(ctx context.Context) (stream followStream, err error)
 	}
 	ctx, err = c.withCallHeaders(ctx, m)
 	if err != nil {
-		return stream, err
+		return opened, err
 	}
+	opener := streamOpener{client: c, ctx: ctx, method: m, description: &pb.Live_ServiceDesc.Streams[0]}
+	opened.first = new(pb.FollowResponse)
 	err = c.retry(waiting, "", growingTimeout, func(attempt context.Context, n *node) (err error) {
-		stream, err = f.open(ctx, attempt, n, m)
-		if errors.Is(err, fault.Unauthenticated) {
-			stream, err = f.open(ctx, attempt, n, m) // with a new token, if the client can get one
-		}
+		opened.stream, err = opener.openAndAsk(attempt, n, f.request, opened.first)
 		return err
 	})
-	return stream, err
-}
-
-// open starts a stream that lasts as long as ctx, and waits for its first message until the attempt ends.
-func (f *follower) open(ctx, attempt context.Context, n *node, m api.Call) (followStream, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	detach := context.AfterFunc(attempt, cancel)
-	first := new(pb.FollowResponse)
-	stream, err := f.client.openStream(ctx, n, m, &pb.Live_ServiceDesc.Streams[0], nil)
-	if err == nil {
-		_ = stream.SendMsg(f.request) // RecvMsg returns the reason for a failure
-		_ = stream.CloseSend()
-		err = stream.RecvMsg(first)
-	}
-	if !detach() {
-		err = fault.Unserved(fault.Definite, "%s: no answer", n.address).With(detailNoAnswer, "true")
-	}
-	if err != nil {
-		cancel()
-		return followStream{}, err
-	}
-	return followStream{ClientStream: stream, first: first, cancel: cancel}, nil
+	return opened, err
 }
 
 // relay yields the answers of a stream until it fails. It returns nil if the caller has left its loop.

@@ -51,13 +51,16 @@ func (p *pinned) NewStream(ctx context.Context, description *grpc.StreamDesc, na
 	}
 	limited, cancel := p.client.withDefaultTimeout(ctx)
 	defer cancel()
-	var opened grpc.ClientStream
+	var opened *stream
 	err = p.once(ctx, limited, m, func(ctx context.Context, n *node) error {
 		var err error
 		opened, err = p.client.openStream(ctx, n, m, description, options)
 		return err
 	})
-	return opened, withContextError(ctx, err)
+	if err != nil {
+		return nil, withContextError(ctx, err)
+	}
+	return opened, nil
 }
 
 // once waits for a connection to the node, and runs the callback with the method's headers added to ctx.

@@ -26,9 +26,10 @@ func maxSilence(timeout time.Duration) time.Duration { return timeout / 6 }
 
 // watchForSilence calls cancel, from another goroutine, if the node stays silent for the given time
 // before ctx ends. The caller must call stop. With extendableTimeout, the allowed silence grows as the
-// attempt runs, because more work would be lost.
-func (n *node) watchForSilence(ctx context.Context, p timeoutPolicy, silence time.Duration, cancel func()) (stop func() bool) {
-	begin, conn := time.Now(), n.connFor(ctx) // n's connection may be replaced once the call has ended
+// attempt runs, because more work would be lost. conn is the call's connection, which n may replace once the call
+// has ended.
+func (n *node) watchForSilence(ctx context.Context, conn *grpc.ClientConn, p timeoutPolicy, silence time.Duration, cancel func()) (stop func() bool) {
+	begin := time.Now()
 	return time.AfterFunc(silence/2, func() {
 		for ctx.Err() == nil {
 			last := begin

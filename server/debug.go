@@ -45,7 +45,11 @@ func (s *clusterService) Debug(req *pb.DebugRequest, stream grpc.ServerStreaming
 	defer cancel()
 	for _, file := range s.node.debugFiles(req) {
 		var content bytes.Buffer
-		if err := file.generate(ctx, &content); err != nil {
+		// A profile takes up to a minute. Every client can append an empty part to the file.
+		stopProgress := s.node.rpc.SendProgress(stream, &pb.DebugPart{File: file.name})
+		err := file.generate(ctx, &content)
+		stopProgress()
+		if err != nil {
 			fmt.Fprintf(&content, "\ncould not collect this: %v\n", err)
 		}
 		// An empty file is also sent, as one empty part.

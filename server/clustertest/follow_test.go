@@ -64,14 +64,14 @@ func (f *followedRead) settled() ([]proto.Message, error) {
 	return slices.Clone(f.answers), f.err
 }
 
-// followOnce uses one stream, without reconnecting.
+// followOnce uses one stream, without reconnecting. It asks for progress, so that no answer is repeated.
 func followOnce(ctx context.Context, live pb.LiveClient, req *pb.FollowRequest) *followedRead {
 	f := new(followedRead)
 	go func() {
-		stream, err := live.Follow(ctx, req)
+		stream, err := live.Follow(withHeaders(ctx, "acquired-progress", "true"), req)
 		for err == nil {
 			var message *pb.FollowResponse
-			if message, err = stream.Recv(); err == nil {
+			if message, err = stream.Recv(); err == nil && message.Response != nil {
 				f.add(message.Response.UnmarshalNew())
 			}
 		}

@@ -95,7 +95,8 @@ func TestStreamsEndWithTheNode(t *testing.T) {
 		if _, err := stream.ask("/"); err != nil {
 			t.Fatal(err)
 		}
-		watch, err := c.Acl.Watch(t.Context(), &pb.WatchRequest{After: c.Index() + 1000})
+		pinned := pb.NewAclClient(c.Node(servertest.Address(victim))) // or a watch without a message would fail over
+		watch, err := pinned.Watch(t.Context(), &pb.WatchRequest{After: c.Index() + 1000})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,10 +33,7 @@ type exchange struct {
 	readDone bool // no further message follows
 	drained  bool // the body was read to its end
 
-	writeMu        sync.Mutex
-	headerSent     bool
-	ended          bool
-	keepAliveTimer *time.Timer // nil until a JSON stream has sent a message
+	headerSent bool
 }
 
 func (s *exchange) Context() context.Context { return s.ctx }
@@ -142,17 +139,12 @@ func (s *exchange) readJSONBody(m protoreflect.Message, memory reserver) (proto.
 	return m.Interface(), fromJSON(b, m.Interface(), s.handler.Limits.Elements, memory)
 }
 
-// keepAlive is the longest that a JSON stream stays silent, because proxies close idle connections.
-const keepAlive = 15 * time.Second
-
 // SendMsg writes the response, or the next message of a stream.
 func (s *exchange) SendMsg(response any) error {
 	m, err := s.call.typedResponse(response.(proto.Message))
 	if err != nil {
 		return err
 	}
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
 	switch {
 	case !s.call.method.IsStreamingServer():
 		s.setNextLink(m.ProtoReflect())
@@ -164,6 +156,9 @@ func (s *exchange) SendMsg(response any) error {
 		return s.write(message.Get(dataField).Bytes())
 	default:
 		s.writeHeader("application/x-ndjson", http.StatusOK)
+	}
+	if isFollowProgress(m) {
+		return s.write([]byte{'\n'})
 	}
 	b, err := toJSON(m)
 	if err != nil {
@@ -189,8 +184,7 @@ func (c *call) typedResponse(m proto.Message) (proto.Message, error) {
 // writeTimeout is how long a client may take to receive one message.
 const writeTimeout = time.Minute
 
-// write sends bytes of the response body, and flushes them if the response is a stream. The caller must hold
-// writeMu.
+// write sends bytes of the response body, and flushes them if the response is a stream.
 func (s *exchange) write(b []byte) error {
 	control := http.NewResponseController(s.w)
 	_ = control.SetWriteDeadline(time.Now().Add(writeTimeout))
@@ -200,21 +194,7 @@ func (s *exchange) write(b []byte) error {
 	if !s.call.method.IsStreamingServer() {
 		return nil
 	}
-	if s.keepAliveTimer == nil && !isRawData(s.call.output.Descriptor()) {
-		s.keepAliveTimer = time.AfterFunc(keepAlive, s.sendKeepAlive)
-	} else if s.keepAliveTimer != nil {
-		s.keepAliveTimer.Reset(keepAlive)
-	}
 	return control.Flush()
-}
-
-// sendKeepAlive sends an empty line.
-func (s *exchange) sendKeepAlive() {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
-	if !s.ended {
-		_ = s.write([]byte{'\n'}) // the next message reports any error
-	}
 }
 
 // writeHeader sends the status and the headers, unless they have been sent already.
@@ -260,12 +240,6 @@ func (s *exchange) setNextLink(m protoreflect.Message) {
 
 // finish completes the response. It reports the call's error, or marks the end of a JSON stream.
 func (s *exchange) finish(err error) {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
-	s.ended = true
-	if s.keepAliveTimer != nil {
-		s.keepAliveTimer.Stop()
-	}
 	isJSONStream := s.call.method.IsStreamingServer() && !isRawData(s.call.output.Descriptor())
 	switch {
 	case err != nil && !s.headerSent:

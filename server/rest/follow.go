@@ -34,3 +34,9 @@ func followRequest(followed *call, request proto.Message) (proto.Message, error)
 	wrapped, err := anypb.New(request)
 	return &pb.FollowRequest{Method: followed.Name, Request: wrapped}, err
 }
+
+// isFollowProgress reports whether a message only shows that a followed read is unchanged. It becomes an empty line.
+func isFollowProgress(m proto.Message) bool {
+	followed, ok := m.(*pb.FollowResponse)
+	return ok && followed.Response == nil
+}

@@ -23,6 +23,11 @@ import (
 // that depend on the time, and ends the stream if its credential has expired or the node is cut off.
 const followInterval = 5 * time.Second
 
+// repeatInterval is how often an unchanged answer is sent again to a client that has not asked for progress. Such a
+// client takes every message for an answer, so only a true answer can keep its stream open. That costs more than an
+// empty message, and so happens less often.
+const repeatInterval = 15 * time.Second
+
 // liveService implements the Live service. See docs/adr/0065-following.md.
 type liveService struct {
 	pb.UnimplementedLiveServer
@@ -36,6 +41,10 @@ func (l *liveService) Follow(req *pb.FollowRequest, stream grpc.ServerStreamingS
 	ctx, cancel := s.StreamContext(stream.Context())
 	defer cancel()
 	query, request, err := l.decode(req)
+	if err != nil {
+		return err
+	}
+	wantsProgress, err := WantsProgress(ctx)
 	if err != nil {
 		return err
 	}
@@ -53,7 +62,7 @@ func (l *liveService) Follow(req *pb.FollowRequest, stream grpc.ServerStreamingS
 	ctx = call.With(call.WithoutHold(ctx), &later)
 	ctx = trace.ContextWithSpanContext(ctx, trace.SpanContextFromContext(ctx)) // or every run would add a span to the trace
 
-	f := follower{server: s, query: query, request: request, stream: stream, share: share, changes: s.Subscribe()}
+	f := follower{server: s, query: query, request: request, stream: stream, share: share, changes: s.Subscribe(), wantsProgress: wantsProgress}
 	defer f.changes.Close()
 	err = f.run(ctx)
 	if errors.Is(stream.Context().Err(), context.Canceled) && !later.IsWaiting() && errors.Is(err, fault.Unavailable) {
@@ -97,6 +106,10 @@ type follower struct {
 	changes *Subscription
 	// sent is the digest of the last answer that was sent.
 	sent [sha256.Size]byte
+	// wantsProgress is set if the client skips empty messages.
+	wantsProgress bool
+	// messageDue is when the stream must send something, even if the answer is unchanged.
+	messageDue time.Time
 }
 
 func (f *follower) run(ctx context.Context) error {
@@ -111,7 +124,7 @@ func (f *follower) run(ctx context.Context) error {
 		if pause > 0 {
 			sleep(ctx, pause, nil)
 		}
-		f.changes.Wait(ctx, followInterval)
+		f.changes.Wait(ctx, min(followInterval, time.Until(f.messageDue)))
 	}
 }
 
@@ -129,8 +142,9 @@ func (f *follower) checkNode(ctx context.Context) error {
 	return s.WaitFresh(ctx) // a snapshot may be replacing the state
 }
 
-// answer runs the query, and sends its response if that has changed. It returns how long the follower must pause to
-// stay within its principal's share of work. The state is released before sending, so a slow receiver delays only itself.
+// answer runs the query, and sends its response if that has changed, or else progress if that is due. It returns how
+// long the follower must pause to stay within its principal's share of work. The state is released before sending, so
+// a slow receiver delays only itself.
 func (f *follower) answer(ctx context.Context) (pause time.Duration, err error) {
 	response, index, err := f.server.queryRecorded(ctx, f.query, f.request, f.changes.watcher)
 	work := f.changes.endRun()
@@ -142,13 +156,31 @@ func (f *follower) answer(ctx context.Context) (pause time.Duration, err error) 
 		return 0, err
 	}
 	digest, err := api.AnswerDigest(response)
-	if err != nil || digest == f.sent {
-		return pause, err
+	if err != nil {
+		return 0, err
+	}
+	isUnchanged := digest == f.sent
+	if isUnchanged && time.Until(f.messageDue) > 0 {
+		return pause, nil
+	}
+	if isUnchanged && f.wantsProgress {
+		return pause, f.send(&pb.FollowResponse{})
 	}
 	f.sent = digest
 	wrapped, err := anypb.New(response)
 	if err != nil {
 		return 0, err
 	}
-	return pause, f.stream.Send(&pb.FollowResponse{Index: index, Response: wrapped})
+	return pause, f.send(&pb.FollowResponse{Index: index, Response: wrapped})
+}
+
+// send sends a message, and notes when the next one is due.
+func (f *follower) send(message *pb.FollowResponse) error {
+	err := f.stream.Send(message)
+	silence := repeatInterval
+	if f.wantsProgress {
+		silence = progressInterval
+	}
+	f.messageDue = f.server.lastTickWithin(silence)
+	return err
 }

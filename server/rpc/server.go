@@ -49,6 +49,8 @@ type Server struct {
 	authn         *authn.Authenticator
 	serving, life context.Context
 	running       *sync.WaitGroup
+	// started is the origin of progressTick.
+	started time.Time
 	// draining ends with Drain, and with it the streams that would otherwise stay open.
 	draining      context.Context
 	beginDraining context.CancelFunc
@@ -106,6 +108,7 @@ func New(config Config, backend *store.Store, authenticator *authn.Authenticator
 		principals:       newPrincipalLimiter(config.Limits),
 		followers:        newFollowerLimiter(config.Limits),
 		requestMemory:    newRequestMemory(),
+		started:          time.Now(),
 		taskMetrics:      newTaskMetrics(),
 		callSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "acquired_call_seconds", Help: "Time of calls, alone or in a batch, by method and kind of answer.",

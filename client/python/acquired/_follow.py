@@ -8,7 +8,7 @@ from typing import Callable, Generator, Iterator, Mapping, NoReturn, TypeVar
 
 from ._messages import STREAM_SILENCE, Service, decode, encode_request, stream_messages
 from ._reads import READS
-from ._transport import Fault, Transport, is_worth_waiting
+from ._transport import READ_PATIENCE, Fault, Transport, is_worth_waiting
 
 T = TypeVar("T")
 
@@ -63,7 +63,7 @@ def _answers(transport: Transport, response: type[T], call: str, body: bytes, ti
 
 def _one_stream(transport: Transport, call: str, body: bytes, timeout: float | None) -> Iterator[Mapping[str, object]]:
     headers = {"Content-Type": "application/json"}
-    with transport.open("POST", "/v1/%s/follow" % call, body, headers, timeout, silence=STREAM_SILENCE) as lines:
+    with transport.open("POST", "/v1/%s/follow" % call, body, headers, timeout, silence=STREAM_SILENCE, patience=READ_PATIENCE) as lines:
         for message in stream_messages(lines, call):
             transport.observe(int(message["index"]))  # so that the next node does not go back in time
             yield message["response"]

@@ -16,8 +16,10 @@ from ._transport import Fault, Transport
 T = TypeVar("T")
 _Decoder = Callable[[Any], Any]
 
-# An idle stream sends an empty line every 15 seconds.
+# An idle stream sends a line every 5 seconds, or every 15 on a busy node.
 STREAM_SILENCE = 45
+# The fewest seconds that a node gets to start a stream. A watch without events has its first message after 5.
+_STREAM_PATIENCE = 7
 
 # The amount that the API writes as "unlimited".
 _UNLIMITED = decimal.Decimal("Infinity")
@@ -114,7 +116,8 @@ class Service:
 
     def _open(self, call: str, request: Mapping[str, object], timeout: float | None) -> typing.ContextManager[typing.IO[bytes]]:
         body, headers = json.dumps(encode_request(request)).encode(), {"Content-Type": "application/json"}
-        return self._transport.open("POST", "/v1/" + call, body, headers, timeout or max(self._transport.timeout, STREAM_SILENCE))
+        timeout = timeout or max(self._transport.timeout, STREAM_SILENCE)
+        return self._transport.open("POST", "/v1/" + call, body, headers, timeout, patience=_STREAM_PATIENCE)
 
     def _stream(self, response: type[T], call: str, request: Mapping[str, object], timeout: float | None) -> Iterator[T]:
         with self._open(call, request, timeout) as lines:

@@ -70,6 +70,24 @@ class FollowTest(unittest.TestCase):
                 next(nobody.follow(nobody.ledger.balance, path=self.account, timeout=0.2))
         self.assertEqual(raised.exception.kind, "unavailable")
 
+    def behind_a_hung_node(self) -> acquired.Client:
+        """Returns a client whose first node accepts connections, and never answers."""
+        hung = socket.create_server(("127.0.0.1", 0))
+        self.addCleanup(hung.close)
+        urls = "https://127.0.0.1:%d,%s" % (hung.getsockname()[1], os.environ["ACQUIRED_URL"])
+        cluster = acquired.Client(urls, ca=os.environ["CA"], server_name=os.environ["SERVER_NAME"])
+        self.addCleanup(cluster.close)
+        return cluster
+
+    def test_follow_leaves_a_hung_node(self) -> None:
+        cluster = self.behind_a_hung_node()
+        balances = cluster.follow(cluster.ledger.balance, path=self.account, timeout=9)
+        self.addCleanup(balances.close)
+        self.assertEqual(next(balances).balance, 0)
+
+    def test_watch_leaves_a_hung_node(self) -> None:
+        self.assertGreater(next(self.behind_a_hung_node().acl.watch(timeout=21)).index, 0)
+
     def test_z_it_resumes_on_another_node_without_a_repeat(self) -> None:
         """Runs last, because the first node stays down."""
         balances = self.follow_balance()

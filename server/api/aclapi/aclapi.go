@@ -4,7 +4,6 @@ package aclapi
 
 import (
 	"io"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -20,13 +19,11 @@ import (
 type API struct {
 	pb.UnimplementedAclServer
 	server *rpc.Server
-	// started is the origin of progressTick.
-	started time.Time
 }
 
 // New returns the service of the access tree.
 func New(server *rpc.Server) rpc.Service {
-	a := &API{server: server, started: time.Now()}
+	a := &API{server: server}
 	guards := a.historyGuards()
 	guards["people.export"] = a.recordExport
 	guards[acl.Export.Name] = refuseIncompleteDump
@@ -51,8 +48,12 @@ func (a *API) noteFormat(page proto.Message) {
 func (a *API) CheckStream(stream grpc.BidiStreamingServer[pb.CheckManyRequest, pb.CheckManyResponse]) error {
 	ctx, cancel := a.server.StreamContext(stream.Context())
 	defer cancel()
+	wantsProgress, err := rpc.WantsProgress(ctx)
+	if err != nil {
+		return err
+	}
 	for {
-		req, err := stream.Recv()
+		req, err := a.nextChecks(stream, wantsProgress)
 		if err == io.EOF {
 			return nil
 		}
@@ -70,4 +71,14 @@ func (a *API) CheckStream(stream grpc.BidiStreamingServer[pb.CheckManyRequest, p
 			return err
 		}
 	}
+}
+
+// nextChecks waits for the next request. Only a client that has asked for progress gets any meanwhile, because others
+// would match it with their next request.
+func (a *API) nextChecks(stream grpc.BidiStreamingServer[pb.CheckManyRequest, pb.CheckManyResponse], wantsProgress bool) (*pb.CheckManyRequest, error) {
+	if wantsProgress {
+		stop := a.server.SendProgress(stream, &pb.CheckManyResponse{})
+		defer stop()
+	}
+	return stream.Recv()
 }

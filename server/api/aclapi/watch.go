@@ -15,13 +15,6 @@ import (
 	"acquired/server/transport/call"
 )
 
-// watchProgress is how often a watcher is sent the current index while there are no events that it may see.
-const watchProgress = 5 * time.Second
-
-// progressTick aligns the progress messages of all watches. Sent together, they share the wake-ups of threads and the
-// writes to a connection, which cost more than the messages themselves.
-const progressTick = watchProgress / 20
-
 // maxWatchEvents is the most events in one message. An event has at most about 600 bytes.
 const maxWatchEvents = 8192
 
@@ -44,7 +37,7 @@ func (a *API) Watch(req *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.W
 	if req.GetImmediate() {
 		changes.IncludeAccessChanges()
 	}
-	progressDue := a.nextProgress()
+	progressDue := a.server.NextProgress()
 	hasSent := false
 	checkAgain := false // stays set until a message has carried it
 	for {
@@ -69,7 +62,7 @@ func (a *API) Watch(req *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.W
 			if err := sendInParts(stream, next.After, page); err != nil {
 				return err
 			}
-			progressDue = a.nextProgress()
+			progressDue = a.server.NextProgress()
 			hasSent, checkAgain = true, false
 		}
 		next.After = page.Index
@@ -78,12 +71,6 @@ func (a *API) Watch(req *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.W
 			changes.Wait(ctx, a.limitToCredential(ctx, time.Until(progressDue)))
 		}
 	}
-}
-
-// nextProgress returns the last progressTick within watchProgress from now.
-func (a *API) nextProgress() time.Time {
-	sinceStart := time.Since(a.started) + watchProgress
-	return a.started.Add(sinceStart.Truncate(progressTick))
 }
 
 // limitToCredential shortens a wait so that it ends when the caller's credential expires, which no write marks. Any
