@@ -59,7 +59,8 @@ type AclClient interface {
 	CheckMany(ctx context.Context, in *CheckManyRequest, opts ...grpc.CallOption) (*CheckManyResponse, error)
 	// CheckStream answers a stream of CheckMany requests in order, which avoids the cost of a call
 	// for each. The credential, the permissions and the freshness of the state are checked for each
-	// request.
+	// request. With the header "acquired-progress: true", an idle stream sends an empty message every
+	// 5 seconds, so that proxies keep it open.
 	CheckStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[CheckManyRequest, CheckManyResponse], error)
 	// Explain shows why access is allowed or denied: every clause from "/" to the path, with the
 	// roles that it requires and those that the principal holds, and the principal's grants and denials.
@@ -273,7 +274,8 @@ type AclServer interface {
 	CheckMany(context.Context, *CheckManyRequest) (*CheckManyResponse, error)
 	// CheckStream answers a stream of CheckMany requests in order, which avoids the cost of a call
 	// for each. The credential, the permissions and the freshness of the state are checked for each
-	// request.
+	// request. With the header "acquired-progress: true", an idle stream sends an empty message every
+	// 5 seconds, so that proxies keep it open.
 	CheckStream(grpc.BidiStreamingServer[CheckManyRequest, CheckManyResponse]) error
 	// Explain shows why access is allowed or denied: every clause from "/" to the path, with the
 	// roles that it requires and those that the principal holds, and the principal's grants and denials.

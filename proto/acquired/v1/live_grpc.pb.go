@@ -32,6 +32,9 @@ type LiveClient interface {
 	// answers, and always reaches the newest. Each answer requires the read's usual permissions, and the
 	// stream ends with the fault that the read itself would return. After "unavailable", call it again on any node.
 	// Streams, and reads that are marked "alone", cannot be followed: see docs/connect/follow.md.
+	//
+	// Over gRPC, an unchanged answer is repeated every 15 seconds, so that proxies keep the stream open. With the
+	// header "acquired-progress: true", an empty message every 5 seconds replaces that.
 	Follow(ctx context.Context, in *FollowRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FollowResponse], error)
 }
 
@@ -72,6 +75,9 @@ type LiveServer interface {
 	// answers, and always reaches the newest. Each answer requires the read's usual permissions, and the
 	// stream ends with the fault that the read itself would return. After "unavailable", call it again on any node.
 	// Streams, and reads that are marked "alone", cannot be followed: see docs/connect/follow.md.
+	//
+	// Over gRPC, an unchanged answer is repeated every 15 seconds, so that proxies keep the stream open. With the
+	// header "acquired-progress: true", an empty message every 5 seconds replaces that.
 	Follow(*FollowRequest, grpc.ServerStreamingServer[FollowResponse]) error
 	mustEmbedUnimplementedLiveServer()
 }
