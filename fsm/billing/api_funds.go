@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/core/money"
 	"acquired/fsm/core/path"
 	"acquired/fsm/project"
+	"acquired/proto/fault"
 )
 
 // A project has two kinds of funds. An allocation is a grant of money for a period, and a payer is a set of accounts
@@ -44,6 +45,10 @@ func (f *Funds) Available(r kv.Reader, now int64) money.Amount { return f.intern
 func (f *Funds) Refusal(r kv.Reader, project, resource path.Path, needed money.Amount, now int64) error {
 	return f.internal().Refusal(r, project, resource, needed, now)
 }
+
+// NoteShortage arranges for a project's manager to hear of a refusal for its funds, its budget or a member's cap. It
+// leaves the state hash unchanged, and must be called after the refused command was rolled back.
+func NoteShortage(tx *command.Tx, refusal *fault.Fault) { funds.NoteShortage(tx, refusal) }
 
 // FundsOf returns the funds that a project can use now. They may be empty, as when its allocations
 // have ended. It returns false if nobody pays for the project.

@@ -17,7 +17,7 @@ import (
 // Due returns the log time at which Expire next has work.
 func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 	// Work that is already under way continues at once. Otherwise the earliest scheduled time counts.
-	if convert.IsUnderWay(r) {
+	if convert.IsUnderWay(r) || funds.HasShortages(r) {
 		return now + 1, true
 	}
 	for range bill.Repricings.All(r) {
@@ -54,6 +54,7 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 // It always returns true, because callers need not wait for this work. Whatever does not fit in one log
 // entry continues with the next.
 func Expire(tx *command.Tx) (all bool) {
+	funds.AnnounceShortages(tx)
 	isConverted := convert.Continue(tx)
 	// From format 4, allocations are updated first, because a renewal must exist before a bill looks for its funds.
 	if tx.Format >= 4 {

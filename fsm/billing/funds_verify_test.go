@@ -13,16 +13,17 @@ import (
 func TestVerifyFindsErrorsInFunds(t *testing.T) {
 	t.Parallel()
 	for mistake, want := range map[string]string{
-		"orphaned hold":             "hold tab#1.1 reserves 0.01 USD, but does not belong to any job, sale, allowance or drive",
-		"released hold":             "reserves 29.99 USD in the ledger, but its owner has recorded 30.00",
-		"miscounted budget":         "the budget of /project/physics for 2026-03 shows 49.99 USD as used, but its payments and holds add up to 50.00",
-		"wrong account in a budget": "by one account, but that account's payments",
-		"lost budget":               "shows 0.00 USD as used, but its payments and holds add up to 50.00",
-		"unrecorded payment":        "allocation 1 of /project/physics has used 9.99 USD, but its payments minus refunds are 10.00",
-		"grown line":                "its line for billing has the quantity 31, but its items add up to 30",
-		"stale totals":              "its stored totals do not match its items",
-		"unposted payment":          "the monthly files charge account /account/physics a total of 20.00 USD, but the ledger shows 20.01",
-		"posting without money":     "the monthly files charge account /account/other a total of 0.01 USD, but the ledger shows 0.00",
+		"orphaned hold":               "hold tab#1.1 reserves 0.01 USD, but does not belong to any job, sale, allowance or drive",
+		"released hold":               "reserves 29.99 USD in the ledger, but its owner has recorded 30.00",
+		"miscounted budget":           "the budget of /project/physics for 2026-03 shows 49.99 USD as used, but its payments and holds add up to 50.00",
+		"wrong account in a budget":   "by one account, but that account's payments",
+		"reservation counted as paid": "shows 0.00 USD as reserved by one account, but that account's holds add up to",
+		"lost budget":                 "shows 0.00 USD as used, but its payments and holds add up to 50.00",
+		"unrecorded payment":          "allocation 1 of /project/physics has used 9.99 USD, but its payments minus refunds are 10.00",
+		"grown line":                  "its line for billing has the quantity 31, but its items add up to 30",
+		"stale totals":                "its stored totals do not match its items",
+		"unposted payment":            "the monthly files charge account /account/physics a total of 20.00 USD, but the ledger shows 20.01",
+		"posting without money":       "the monthly files charge account /account/other a total of 0.01 USD, but the ledger shows 0.00",
 	} {
 		e := withCluster(centre(t))
 		e.pays(physics, "100", "/account/physics")

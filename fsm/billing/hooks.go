@@ -35,6 +35,7 @@ var Hooks = command.Hooks{
 	ProjectOfAllocation: projectOfAllocation,
 	PlanInUse:           sale.PlanInUse,
 	SetDefaults:         startBilling,
+	CountReserved:       funds.CountReserved,
 }
 
 // startBilling prepares a cluster that has no usage yet, and so nothing to convert.

@@ -37,15 +37,18 @@ func TestSimultaneousPayersHaveSeparateBudgets(t *testing.T) {
 	e.settle()
 	e.wantBalance("/account/physics", "960.00")
 	e.verify()
-	warnings := slices.DeleteFunc(notifytest.Events(e.Machine), func(event notify.Event) bool { return event.Type != notify.BudgetExhausted })
-	if len(warnings) != 2 {
-		t.Errorf("the warnings are %v, want one for each budget", warnings)
-	}
 
 	e.void(store, "wrong")
 	e.wantBalance(pool, "975.00")
 	e.resize(&pb.AllowanceSize{Want: 500}, "60 60 60")
 	e.verify()
+
+	e.ran("2026-03-02T11:00:00Z billing=60")
+	e.settle()
+	warnings := slices.DeleteFunc(notifytest.Events(e.Machine), func(event notify.Event) bool { return event.Type != notify.BudgetExhausted })
+	if len(warnings) != 2 {
+		t.Errorf("the warnings are %v, want one for each budget", warnings)
+	}
 }
 
 func TestStorageMovesToItsOwnPayerDuringAMonth(t *testing.T) {

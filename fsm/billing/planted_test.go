@@ -49,6 +49,11 @@ var plantFundsError = command.Define(&billing.Commands, "usage.plant_funds_error
 		case "wrong account in a budget":
 			budget.Unspend(tx, cent)
 			budget.SpendFrom(tx, a.CopyHolds()[0].Account, cent)
+		case "reservation counted as paid":
+			row, _ := funds.Spendings.Get(tx, budget.BudgetKey)
+			row.Accounts = slices.Clone(row.Accounts)
+			row.Accounts[0].Reserved = money.Amount{}
+			funds.Spendings.Put(tx.Tx, row)
 		case "lost budget":
 			funds.Spendings.Delete(tx.Tx, budget.BudgetKey)
 		case "grown line", "stale totals":

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/billing/internal/settle"
 	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"
 )
@@ -20,6 +21,7 @@ type fundsVerifier struct {
 	budgets  schema.Tally[budgetOfProject]
 	accounts schema.Tally[command.ID]
 	spenders schema.Tally[accountInBudget]
+	reserved schema.Tally[accountInBudget]
 }
 
 type accountInBudget struct {
@@ -77,7 +79,10 @@ func (f *fundsVerifier) compareHolds() {
 				h.Name, h.Remaining.Format(scale), h.Asset, schema.FormatSigned(claimed.Amount, scale))
 		}
 		if claimed.Budget != "" {
-			f.addToBudget(h.DebitID, tree.RefTo(f.v, claimed.Budget), claimed.Month, h.Asset, claimed.Amount)
+			projectRef := tree.RefTo(f.v, claimed.Budget)
+			f.addToBudget(h.DebitID, projectRef, claimed.Month, h.Asset, claimed.Amount)
+			budget := budgetOfProject{funds.BudgetAt(claimed.Budget, claimed.Month, h.Asset), projectRef.NodeID}
+			f.reserved.Add(accountInBudget{budget, claimed.Account}, claimed.Amount)
 		}
 	}
 	for _, hooks := range f.v.Hooks {
@@ -118,6 +123,7 @@ func (f *fundsVerifier) compareBudgets() {
 			continue
 		}
 		f.compareSpenders(b)
+		f.compareReserved(b)
 	}
 }
 
@@ -131,6 +137,22 @@ func (f *fundsVerifier) compareSpenders(b budgetOfProject) {
 			scale := ledger.ScaleOf(f.v, b.Asset)
 			f.addFinding("the budget of %s for %s shows %s %s as used by one account, but that account's payments and holds add up to %s",
 				b.Payer, schema.MonthName(b.Month), counted.Amount.Format(scale), b.Asset, schema.FormatSigned(want, scale))
+		}
+	}
+}
+
+// compareReserved checks how much of each account's spending a budget counts as not yet paid.
+func (f *fundsVerifier) compareReserved(b budgetOfProject) {
+	if kv.FormatOf(f.v) < funds.PaidThresholdFormat {
+		return
+	}
+	row, _ := funds.Spendings.Get(f.v, b.BudgetKey)
+	for _, counted := range row.Accounts {
+		want := schema.OrZero(f.reserved.Sums[accountInBudget{b, counted.Account}])
+		if counted.Asset == b.Asset && counted.Reserved.Big().Cmp(want) != 0 {
+			scale := ledger.ScaleOf(f.v, b.Asset)
+			f.addFinding("the budget of %s for %s shows %s %s as reserved by one account, but that account's holds add up to %s",
+				b.Payer, schema.MonthName(b.Month), counted.Reserved.Format(scale), b.Asset, schema.FormatSigned(want, scale))
 		}
 	}
 }

@@ -120,6 +120,9 @@ func checkName(name string) error {
 // formats know only a prefix of types.
 func parseEvents(tx *command.Tx, filters []string) ([]string, error) {
 	types := types
+	if tx.Format < FundsRefusedFormat {
+		types = types[:slices.Index(types, FundsRefused)]
+	}
 	if tx.Format < ManagerEventsFormat {
 		types = types[:slices.Index(types, AllocationEnded)]
 	}

@@ -86,7 +86,8 @@ func (m *Message) mayBeRepeat(tx *command.Tx) bool {
 	if !holds || tx.Time >= p.CaughtUp() || tree.IndexOfBirth(m.aboutNodeID) > p.Index {
 		return false
 	}
-	isWarning := m.Type.isRoutine() || m.Type == AllocationEnded || m.Type == AllocationExhausted || m.Type == BudgetExhausted || m.Type == BillUnpaid
+	isWarning := m.Type.isRoutine() || m.Type == AllocationEnded || m.Type == AllocationExhausted || m.Type == BudgetExhausted ||
+		m.Type == BillUnpaid || m.Type == FundsRefused
 	// Besides warnings, the events of the restore itself and of the cluster's own commands can be repeats.
 	return isWarning || tx.Index == p.Index || tx.Caller.Principal == command.System
 }

@@ -36,6 +36,7 @@ const (
 	ManagerReplaced     Type = "manager.replaced"
 	BudgetLow           Type = "budget.low"
 	BudgetExhausted     Type = "budget.exhausted"
+	FundsRefused        Type = "funds.refused"
 	BillUnpaid          Type = "bill.unpaid"
 	JobsWaiting         Type = "job.waiting"
 	JobEnded            Type = "job.ended"
@@ -45,12 +46,16 @@ const (
 // ManagerEventsFormat adds AllocationEnded and ManagerReplaced.
 const ManagerEventsFormat = 5
 
+// FundsRefusedFormat adds FundsRefused.
+const FundsRefusedFormat = 11
+
 var types = []Type{
 	RequestWaiting, RequestDecided, AllocationLow, AllocationExhausted, AllocationEnding,
 	BudgetLow, BudgetExhausted, BillUnpaid, JobsWaiting, JobEnded, ChangesHeld,
 	RequestQuestion, RequestAnswered,
 	MemberAdded, MemberInvited,
 	AllocationEnded, ManagerReplaced, RequestExpiring,
+	FundsRefused,
 }
 
 // leaderFindsRecipients reports whether the recipients of a mail are determined by the leader when it sends the

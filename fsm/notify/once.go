@@ -3,6 +3,7 @@ package notify
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -31,13 +32,24 @@ var (
 		func(s suppression) suppression { return s }, kv.Resident)
 )
 
+// WouldEmit reports whether Emit would now queue an event with this Type and Once. It changes nothing.
+func WouldEmit(tx *command.Tx, t Type, once string) bool {
+	if !slices.ContainsFunc(AllDestinations(tx), func(d Destination) bool { return d.wants(t) }) {
+		return false
+	}
+	s, found := suppressions.Get(tx, kv.StringKey(onceKey(t, once)))
+	return !found || s.until <= tx.Time
+}
+
+func onceKey(t Type, once string) string { return suppressionKey(string(t) + " " + once) }
+
 // isRepeated reports whether the same event was emitted within the last day. If not, it suppresses the event for a
 // day.
 func isRepeated(tx *command.Tx, e *Event) bool {
 	if e.Once == "" {
 		return false
 	}
-	key := suppressionKey(string(e.Type) + " " + e.Once)
+	key := onceKey(e.Type, e.Once)
 	if s, found := suppressions.Get(tx, kv.StringKey(key)); found && s.until > tx.Time {
 		return true
 	} else if found {

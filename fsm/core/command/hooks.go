@@ -61,7 +61,7 @@ type Hooks struct {
 	LoginPolicy func(r kv.Reader, principal path.Path) LoginPolicy
 	// SeesRequest reports whether the caller may see the request for approval with an id. One domain has it.
 	SeesRequest func(v *ReadView, id string) bool
-	// Holds lists the money that the domain's records say is reserved in the ledger, for verification.
+	// Holds lists the money that the domain's records say is reserved in the ledger, for verification and CountReserved.
 	Holds func(r kv.Reader, add func(Hold))
 	// SetDefaults stores the settings in which a new cluster differs from an upgraded one. It is called
 	// when a cluster goes from format 1, in which every log begins, straight to format 5 or later.
@@ -69,6 +69,9 @@ type Hooks struct {
 	// KeepFormat3 stores the settings with which existing records behave as before, where format 4 has
 	// other defaults. It is called when a cluster goes from format 3 straight to format 5 or later.
 	KeepFormat3 func(tx *Tx)
+	// CountReserved records how much of each monthly budget is only reserved. It is called when a state from before
+	// format 11 reaches that format.
+	CountReserved func(tx *Tx)
 	// Upgraded is called from format 6, after a principal has upgraded the cluster from an older format.
 	// Concurrent upgrades each call it with that format, so it must record that it has run.
 	Upgraded func(tx *Tx, from uint32, by path.Path)
@@ -99,6 +102,8 @@ type Hold struct {
 	// Budget is the project whose budget the amount counts against, or empty. Month is a time in that month.
 	Budget path.Path
 	Month  int64
+	// Account is the account under which the budget counts the amount. It is zero if the budget has only a total for it.
+	Account ID
 }
 
 // GrantedBy calls the hook of that name.

@@ -11,6 +11,9 @@ import "acquired/fsm/core/command"
 // InheritFormat is the first format in which records from format 3 keep their behaviour.
 const InheritFormat = 5
 
+// PaidThresholdFormat is the first format in which budgets tell reserved money from paid money.
+const PaidThresholdFormat = 11
+
 // Run applies the migrations between two formats. The caller must take the old format from the state,
 // and store the new one in the same transaction. A repeated upgrade then does nothing.
 //
@@ -20,6 +23,13 @@ func Run(tx *command.Tx, domains []command.Hooks, from, to uint32) {
 		for _, hooks := range domains {
 			if hooks.KeepFormat3 != nil {
 				hooks.KeepFormat3(tx)
+			}
+		}
+	}
+	if from < PaidThresholdFormat && to >= PaidThresholdFormat {
+		for _, hooks := range domains {
+			if hooks.CountReserved != nil {
+				hooks.CountReserved(tx)
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/job"
 	"acquired/fsm/notify"
+	"acquired/fsm/project/admission"
 	"acquired/fsm/request"
 	pb "acquired/proto/acquired/v1"
 )
@@ -28,6 +29,8 @@ func (l letter) write() {
 		l.say("Its last day was %s, and %s used %s of it. It pays for no new jobs, and no renewal has started.", l.lastDay("end"), l.project(), l.amount("used"))
 	case notify.BudgetLow, notify.BudgetExhausted:
 		l.say("Of a monthly budget of %s, %s has used %s.", l.amount("budget"), l.project(), l.amount("used"))
+	case notify.FundsRefused:
+		l.writeRefusal()
 	case notify.BillUnpaid:
 		l.say("For its use of %s, %s owes %s.", l.resource(), l.project(), l.amount("due"))
 	case notify.JobsWaiting:
@@ -116,6 +119,21 @@ func (l letter) writeAllocation() {
 		reserved = " Another " + amount + " is reserved."
 	}
 	l.say("So far, %s has used %s of it, and has %s left.%s Its last day is %s.", l.project(), l.amount("used"), l.amount("left"), reserved, l.lastDay("end"))
+}
+
+func (l letter) writeRefusal() {
+	switch admission.Reason(l.detail("reason")) {
+	case admission.Cap:
+		l.say("%s could not start work in %s, because of a member cap.", l.person("member"), l.project())
+	case admission.Budget:
+		l.say("The monthly budget of %s has too little left for new work. Money that is reserved for unfinished work counts against it too.", l.project())
+	default:
+		l.say("The funds of %s could not pay for new work.", l.project())
+	}
+	if l.detail("resource") != "" {
+		l.say("The work was for %s.", l.resource())
+	}
+	l.say("Further refusals for this reason are not reported for a day.")
 }
 
 func (l letter) writeWaitingJobs() {

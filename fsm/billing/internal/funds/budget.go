@@ -48,7 +48,15 @@ func (s *Spending) fields(f kv.Fields) kv.Fields {
 	if f.End(len(s.Accounts) == 0) {
 		return f
 	}
-	return kv.List(f, &s.Accounts, maxSpendingAccounts, (*AccountSpending).fields)
+	f = kv.List(f, &s.Accounts, maxSpendingAccounts, (*AccountSpending).fields)
+	hasReserved := slices.ContainsFunc(s.Accounts, func(account AccountSpending) bool { return !account.Reserved.IsZero() })
+	if f.End(!hasReserved) {
+		return f
+	}
+	for i := range s.Accounts {
+		f = f.Amount(&s.Accounts[i].Reserved)
+	}
+	return f
 }
 
 // BudgetKey names a month, and the project that has the payer.

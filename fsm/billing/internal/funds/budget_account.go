@@ -29,13 +29,15 @@ const (
 type AccountSpending struct {
 	Account command.ID
 	AssetAmount
+	// Reserved is the part of Amount that is not paid yet. It is counted from PaidThresholdFormat.
+	Reserved money.Amount
 }
 
 func (s *AccountSpending) fields(f kv.Fields) kv.Fields {
 	return f.With(s.Account.Fields).Text(&s.Asset).Amount(&s.Amount)
 }
 
-// SpendFrom counts what an account pays or reserves, and warns the manager when the budget runs low.
+// SpendFrom counts what an account pays, and warns the manager when the budget runs low.
 func (b MonthlyBudget) SpendFrom(tx *command.Tx, account project.Paying, amount money.Amount) {
 	if tx.Format < separateBudgetsFormat || amount.IsZero() {
 		b.Spend(tx, amount)
@@ -64,31 +66,53 @@ func (b MonthlyBudget) updateUsed(tx *command.Tx, account project.Paying, apply 
 	}
 	row := b.rowWithTotal(tx, after)
 	row.Accounts = slices.Clone(row.Accounts)
-	i := slices.IndexFunc(row.Accounts, func(s AccountSpending) bool { return s.Account == account.ID })
+	i := row.indexOfAccount(account.ID)
 	switch {
 	case i >= 0:
 		row.Accounts[i].Amount = apply(row.Accounts[i].Amount)
 	case len(row.Accounts) < maxSpendingAccounts:
-		row.Accounts = append(row.Accounts, AccountSpending{account.ID, AssetAmount{b.Asset, apply(money.Amount{})}})
+		row.Accounts = append(row.Accounts, AccountSpending{Account: account.ID, AssetAmount: AssetAmount{b.Asset, apply(money.Amount{})}})
 	}
 	Spendings.Put(tx.Tx, row)
 }
 
+// indexOfAccount returns the position of an account in Accounts, or -1.
+func (s *Spending) indexOfAccount(id command.ID) int {
+	return slices.IndexFunc(s.Accounts, func(account AccountSpending) bool { return account.Account == id })
+}
+
 // UsedBy returns the amount that counts against the budget of the payer that has the given accounts.
 func (b MonthlyBudget) UsedBy(r kv.Reader, accounts []project.Paying) money.Amount {
+	used, _ := b.usedAndReservedBy(r, accounts)
+	return used
+}
+
+// paidBy is like UsedBy, but leaves out the money that is only reserved.
+func (b MonthlyBudget) paidBy(r kv.Reader, accounts []project.Paying) money.Amount {
+	used, reserved := b.usedAndReservedBy(r, accounts)
+	return schema.SubOrZero(used, reserved)
+}
+
+// usedAndReservedBy returns the result of UsedBy, and the part of it that is reserved.
+func (b MonthlyBudget) usedAndReservedBy(r kv.Reader, accounts []project.Paying) (used, reserved money.Amount) {
 	row, _ := Spendings.Get(r, b.BudgetKey)
 	total := row.totalIn(r, b.Asset)
-	var byOthers money.Amount
+	var byOthers, reservedByOthers money.Amount
 	for _, spent := range row.Accounts {
 		isOwn := slices.ContainsFunc(accounts, func(a project.Paying) bool { return a.ID == spent.Account })
-		if spent.Asset == b.Asset && !isOwn {
+		switch {
+		case spent.Asset != b.Asset:
+		case isOwn:
+			reserved = schema.AddAmounts(reserved, spent.Reserved)
+		default:
 			byOthers = schema.AddAmounts(byOthers, spent.Amount)
+			reservedByOthers = schema.AddAmounts(reservedByOthers, spent.Reserved)
 		}
 	}
 	if byOthers.IsZero() || !b.HasSeparatePayers(r) {
-		return total
+		return total, schema.AddAmounts(reserved, reservedByOthers)
 	}
-	return schema.SubOrZero(total, byOthers)
+	return schema.SubOrZero(total, byOthers), reserved
 }
 
 // HasSeparatePayers reports whether the project has several payers at some moment of the month.

@@ -70,13 +70,13 @@ func (hold *Hold) fields(f kv.Fields) kv.Fields {
 	return f.Text(&hold.Name).With(hold.Account.Fields).Amount(&hold.Amount).Int(&hold.Budget.Month).Path(&hold.Budget.Payer)
 }
 
-// monthlyBudget returns the budget of a hold that has one.
-func (hold *Hold) monthlyBudget(tx *command.Tx) MonthlyBudget {
+// budgetAsset returns the MonthlyBudget.Asset of a hold that has a budget.
+func (hold *Hold) budgetAsset(tx *command.Tx) string {
 	if tx.Format < 4 {
-		return MonthlyBudget{hold.Budget, ""}
+		return ""
 	}
 	h, _ := ledger.FindDomainHold(tx, hold.Name)
-	return MonthlyBudget{hold.Budget, h.Asset}
+	return h.Asset
 }
 
 // budgetOf returns the budget that an account of the funds counts against.
@@ -122,7 +122,7 @@ func (res *Reservation) FirstAccount() path.Path { return res.holds[0].Account.P
 // Holds lists the reserved amounts, for command.Hooks.Holds.
 func (res *Reservation) Holds() (all []command.Hold) {
 	for _, hold := range res.holds {
-		all = append(all, command.Hold{Name: hold.Name, Amount: hold.Amount.Big(), Budget: hold.Budget.Payer, Month: hold.Budget.Month})
+		all = append(all, command.Hold{Name: hold.Name, Amount: hold.Amount.Big(), Budget: hold.Budget.Payer, Month: hold.Budget.Month, Account: hold.Account.ID})
 	}
 	return all
 }
@@ -229,7 +229,7 @@ func (res *Reservation) growHold(tx *command.Tx, f *Funds, account project.Payin
 	res.holds[i].Amount = schema.AddAmounts(part.Amount, amount)
 	res.holds[i].Share = share
 	if part.Budget.Payer != "" {
-		MonthlyBudget{part.Budget, f.Asset}.SpendFrom(tx, account, amount)
+		part.addToBudget(tx, f.Asset, amount)
 	}
 	return nil
 }
@@ -289,16 +289,16 @@ func (hold *Hold) release(tx *command.Tx, amount money.Amount) {
 // afterRelease must be called when a hold has changed, with the amount that it gave back.
 func (hold *Hold) afterRelease(tx *command.Tx, amount money.Amount) {
 	if hold.Budget.Payer != "" {
-		hold.monthlyBudget(tx).UnspendFrom(tx, hold.Account, amount)
+		hold.RemoveFromBudget(tx, hold.budgetAsset(tx), amount)
 	}
 	UpdateAllocationOf(tx, hold.Account)
 }
 
 // moveTo counts a hold against the budget of another month.
 func (hold *Hold) moveTo(tx *command.Tx, budget BudgetKey) {
-	hold.monthlyBudget(tx).UnspendFrom(tx, hold.Account, hold.Amount)
+	hold.RemoveFromBudget(tx, hold.budgetAsset(tx), hold.Amount)
 	hold.Budget = budget
-	hold.monthlyBudget(tx).SpendFrom(tx, hold.Account, hold.Amount)
+	hold.addToBudget(tx, hold.budgetAsset(tx), hold.Amount)
 }
 
 // split returns how much of an amount each hold pays. Holds without a share pay first, in order, and the holds with
@@ -395,6 +395,7 @@ func (res *Reservation) captureAll(tx *command.Tx, amount money.Amount, paid fun
 		carried = schema.SubOrZero(due, part)
 		paid(&hold, part)
 		hold.afterRelease(tx, schema.SubOrZero(hold.Amount, part))
+		hold.countAsPaid(tx, part)
 		res.holds = res.holds[1:]
 	}
 	return nil
@@ -421,6 +422,7 @@ func (res *Reservation) PayPart(tx *command.Tx, purchase *Purchase, amount money
 		hold.Amount = schema.SubOrZero(hold.Amount, part)
 		paid = schema.AddAmounts(paid, part)
 		purchase.record(tx, hold.Name, hold.Budget, part)
+		hold.countAsPaid(tx, part)
 		UpdateAllocationOf(tx, hold.Account)
 	}
 	return paid, nil

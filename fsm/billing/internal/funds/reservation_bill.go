@@ -23,6 +23,7 @@ func (res *Reservation) PayBill(tx *command.Tx, month int64, amount money.Amount
 			hold.Amount = part
 			hold.moveTo(tx, BudgetKey{month, hold.Budget.Payer})
 		}
+		hold.countAsPaid(tx, part)
 	}
 	res.holds = nil
 	return paid

@@ -126,21 +126,15 @@ func (w *budgetWarning) fields(f kv.Fields) kv.Fields {
 var BudgetWarnings = kv.NewTable(&schema.Tables, "usage/budget_warning", (*budgetWarning).fields,
 	func(w budgetWarning) path.Path { return w.project }, 0)
 
-// warnOfBudget announces each threshold once for each month, payer and budget. Reserved money counts as used.
+// warnOfBudget announces each threshold once for each month, payer and budget. Only paid money counts.
 func warnOfBudget(tx *command.Tx, projectPath path.Path) {
-	now := schema.TimeRange{First: tx.Time, Last: tx.Time}
-	var present []project.Payer
-	for _, payer := range project.OwnPayers(tx, projectPath) {
-		if now.Overlaps(payer.From, payer.Until) {
-			present = append(present, payer)
-		}
-	}
+	present := presentPayers(tx, projectPath)
 	month, _ := calendar.Month(tx.Time)
 	for _, payer := range present {
 		if payer.MonthlyBudget == money.Max || !notify.Enabled(tx) {
 			continue
 		}
-		used := BudgetAt(projectPath, month, payer.Asset).UsedBy(tx, payer.Accounts)
+		used := BudgetAt(projectPath, month, payer.Asset).paidBy(tx, payer.Accounts)
 		reached := budgetThreshold{budget: payer.MonthlyBudget, percent: reachedThreshold(used, payer.MonthlyBudget)}
 		if len(present) > 1 {
 			reached.resource = payer.Resources[0]
@@ -157,6 +151,17 @@ func warnOfBudget(tx *command.Tx, projectPath path.Path) {
 		BudgetWarnings.Put(tx.Tx, w)
 		w.announce(tx, reached, &payer, used)
 	}
+}
+
+// presentPayers returns a project's own payers that pay now.
+func presentPayers(tx *command.Tx, projectPath path.Path) (present []project.Payer) {
+	now := schema.TimeRange{First: tx.Time, Last: tx.Time}
+	for _, payer := range project.OwnPayers(tx, projectPath) {
+		if now.Overlaps(payer.From, payer.Until) {
+			present = append(present, payer)
+		}
+	}
+	return present
 }
 
 func (w *budgetWarning) remember(reached budgetThreshold) {

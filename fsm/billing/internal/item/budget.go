@@ -48,7 +48,7 @@ func (b *Bill) findBudgets() (found fill.Budgets) {
 // The amount then counts against the month of the usage, like any other payment.
 func (s *settlement) releaseBudgetOf(hold *funds.Hold, asset string, amount money.Amount) {
 	if hold.Budget.Payer != "" {
-		funds.MonthlyBudget{BudgetKey: hold.Budget, Asset: asset}.UnspendFrom(s.tx, hold.Account, amount)
+		hold.RemoveFromBudget(s.tx, asset, amount)
 	}
 }
 
