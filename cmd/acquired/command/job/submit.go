@@ -235,10 +235,14 @@ func createOutput(ctx context.Context, c *client.Client, spec *pb.JobSpec) error
 	// Validate the rest of the job with a quote, so that an invalid job leaves no folder behind.
 	rest := proto.CloneOf(spec)
 	rest.Output, rest.Name = "", ""
-	if _, err := c.Job.Quote(ctx, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{rest}}); err != nil {
+	_, err := c.Job.Quote(ctx, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{rest}})
+	// A lack of funds is left to Submit, whose refusal also reaches the project's manager.
+	refusal, isFault := errors.AsType[*fault.Fault](err)
+	lacksFunds := isFault && refusal.Details["reason"] == "funds"
+	if err != nil && !lacksFunds {
 		return hintPayer(err)
 	}
-	_, err := c.Drive.Op(ctx, &pb.DriveOpRequest{Steps: []*pb.FileStep{{Step: &pb.FileStep_Mkdir{Mkdir: spec.Output}}}})
+	_, err = c.Drive.Op(ctx, &pb.DriveOpRequest{Steps: []*pb.FileStep{{Step: &pb.FileStep_Mkdir{Mkdir: spec.Output}}}})
 	return err
 }
 
