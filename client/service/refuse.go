@@ -15,7 +15,7 @@ import (
 //	400  the project is missing, or it or the idempotency key is malformed
 //	401  the user's credential is missing, wrong, expired or revoked
 //	402  the project's funds, its budget or the member's cap are too low, or an account is frozen
-//	403  the user may not use the service in this project, the project is archived, or the token is read-only
+//	403  the user may not use the service, or not in this project, the project is archived, or the token is read-only
 //	409  the idempotency key has been used
 //	503  anything else
 //
@@ -54,7 +54,7 @@ func statusOf(f *fault.Fault) int {
 		return http.StatusUnauthorized
 	case f.Kind == fault.Insufficient:
 		return http.StatusPaymentRequired
-	case f.Kind == fault.Denied && slices.Contains([]string{"read_only", "membership", "action", "levels"}, reason), reason == "archived":
+	case f.Kind == fault.Denied && slices.Contains([]string{"read_only", "resource", "membership", "action", "levels"}, reason), reason == "archived":
 		return http.StatusForbidden
 	case f.Kind == fault.Conflict && f.Details["id"] != "":
 		return http.StatusConflict

@@ -225,6 +225,17 @@ func TestRefusedOrders(t *testing.T) {
 	})
 }
 
+func TestAUserWithoutViewIsForbidden(t *testing.T) {
+	withShop(t, func(t *testing.T, s *shop) {
+		_, err := s.Operator().Permission.Deny(t.Context(), &pb.DenyPermissionRequest{Path: "/resource/llm", Operations: []string{"View"}, To: []string{"/user/bo"}})
+		must(t, err)
+		_, err = s.llm.Authenticate(t.Context(), s.order.Authorization)
+		wantStatus(t, "Authenticate", err, http.StatusForbidden)
+		_, err = s.llm.Reserve(t.Context(), s.order)
+		wantStatus(t, "Reserve", err, http.StatusForbidden)
+	})
+}
+
 func TestServicesOwnFaultsAreHidden(t *testing.T) {
 	withShop(t, func(t *testing.T, s *shop) {
 		s.Principal("/workload/other")

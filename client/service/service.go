@@ -36,12 +36,12 @@ type Caller struct {
 	User string
 	// Project is the project of the user's access key, or empty. If it is set, serve only that project.
 	Project string
-	// ReadOnly means that the service must not change anything for this request.
+	// ReadOnly means that the service must not change anything for this request. It is also set if Project is archived.
 	ReadOnly bool
 }
 
-// Authenticate returns who sent an Authorization header. Use it for requests that are free:
-// Reserve authenticates by itself.
+// Authenticate returns who sent an Authorization header. It refuses a user without View on the resource, or who has
+// left the project of their key. Use it for requests that are free: Reserve authenticates by itself.
 func (s *Service) Authenticate(ctx context.Context, authorization string) (*Caller, error) {
 	res, err := s.client.Identity.Authenticate(ctx, &pb.AuthenticateRequest{Authorization: validUTF8(authorization), Resource: s.resource})
 	if err != nil {

@@ -29,6 +29,7 @@ func benchShop(b *testing.B) *bench {
 	m.now = midnight("04-01")
 	m.do(claim.PutResource.Name, &pb.PutResourceRequest{Path: llm})
 	m.do(billing.PutPlan.Name, &pb.PutPlanRequest{Plan: llmPlan("0.0013")})
+	m.do(acl.Grant.Name, &pb.GrantPermissionRequest{Path: llm, Operations: []string{"View"}, To: []string{"everyone"}})
 	var members []string
 	for i := range salesPerEntry {
 		members = append(members, fmt.Sprint("/user/u", i))

@@ -213,7 +213,7 @@ def refusal(fault: Fault) -> tuple[int, str]:
         return 401, str(fault)
     if fault.kind == "insufficient":
         return 402, str(fault)
-    if reason == "archived" or fault.kind == "denied" and reason in ("read_only", "membership", "action", "levels"):
+    if reason == "archived" or fault.kind == "denied" and reason in ("read_only", "resource", "membership", "action", "levels"):
         return 403, str(fault)
     if fault.kind == "conflict" and fault.details.get("id"):
         return 409, str(fault)

@@ -31,6 +31,10 @@ class SaleTest(unittest.TestCase):
         self.assertEqual(got_status, status, raised.exception)
         self.assertRegex(got_text, text)
 
+    def test_a_user_without_view_is_forbidden(self) -> None:
+        fault = acquired.Fault("denied", "no View", {"reason": "resource"}, 403)
+        self.assertEqual(acquired.refusal(fault)[0], 403)
+
     def test_finish_can_be_retried(self) -> None:
         with self.sale() as sale:
             paid = sale.finish({"tokens": 7})

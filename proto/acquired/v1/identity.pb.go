@@ -995,7 +995,8 @@ func (x *AuthenticateRequest) GetResource() string {
 type AuthenticateResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
-	// The user has only agreed to reads. Do not change anything or spend money for this call.
+	// The user has only agreed to reads, or the key's project is archived. Do not change anything or
+	// spend money for this call.
 	ReadOnly bool `protobuf:"varint,2,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
 	// The project of an access key, if it has one. Serve only that project.
 	Project       string `protobuf:"bytes,3,opt,name=project,proto3" json:"project,omitempty"`

@@ -91,7 +91,8 @@ type IdentityClient interface {
 	Inspect(ctx context.Context, in *InspectRequest, opts ...grpc.CallOption) (*InspectResponse, error)
 	// Authenticate tells a service who its user is, from the latest state. It accepts every token and
 	// access key that the API accepts, and keys for this resource. It denies anything else with the
-	// detail `reason` set to `credential`. Requires Meter on the resource.
+	// detail `reason` set to `credential`. The `reason` is `resource` if the user may not View the
+	// resource, and `membership` if the user is not in the key's project. Requires Meter on the resource.
 	Authenticate(ctx context.Context, in *AuthenticateRequest, opts ...grpc.CallOption) (*AuthenticateResponse, error)
 	// RenewCertificate extends the validity of the client certificate that makes the call to one year
 	// from now, once less than 180 days are left. The cluster records the new expiry, and the
@@ -622,7 +623,8 @@ type IdentityServer interface {
 	Inspect(context.Context, *InspectRequest) (*InspectResponse, error)
 	// Authenticate tells a service who its user is, from the latest state. It accepts every token and
 	// access key that the API accepts, and keys for this resource. It denies anything else with the
-	// detail `reason` set to `credential`. Requires Meter on the resource.
+	// detail `reason` set to `credential`. The `reason` is `resource` if the user may not View the
+	// resource, and `membership` if the user is not in the key's project. Requires Meter on the resource.
 	Authenticate(context.Context, *AuthenticateRequest) (*AuthenticateResponse, error)
 	// RenewCertificate extends the validity of the client certificate that makes the call to one year
 	// from now, once less than 180 days are left. The cluster records the new expiry, and the

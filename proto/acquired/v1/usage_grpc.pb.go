@@ -103,7 +103,7 @@ type UsageClient interface {
 	// Reserve starts a sale: it authenticates a service's user, and reserves the maximum cost from the
 	// project's funds. A refusal does not use up the id. Its detail `reason` is `membership`, `action`,
 	// `levels`, `archived`, `cap`, `budget`, `frozen` or `funds`, or else `credential` or `read_only` for the user's
-	// authorization. Requires Meter on the resource.
+	// authorization, or `resource` if the user may not View the resource. Requires Meter on the resource.
 	Reserve(ctx context.Context, in *ReserveRequest, opts ...grpc.CallOption) (*ReserveResponse, error)
 	// Finish counts what a sale used, pays for it from the reservation, and releases the rest. Usage
 	// above the maximum or after the expiry is paid from the project's free money, and stays due if
@@ -860,7 +860,7 @@ type UsageServer interface {
 	// Reserve starts a sale: it authenticates a service's user, and reserves the maximum cost from the
 	// project's funds. A refusal does not use up the id. Its detail `reason` is `membership`, `action`,
 	// `levels`, `archived`, `cap`, `budget`, `frozen` or `funds`, or else `credential` or `read_only` for the user's
-	// authorization. Requires Meter on the resource.
+	// authorization, or `resource` if the user may not View the resource. Requires Meter on the resource.
 	Reserve(context.Context, *ReserveRequest) (*ReserveResponse, error)
 	// Finish counts what a sale used, pays for it from the reservation, and releases the rest. Usage
 	// above the maximum or after the expiry is paid from the project's free money, and stays due if

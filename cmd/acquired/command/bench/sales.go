@@ -27,6 +27,10 @@ func sales(ctx context.Context, b *books) (call, error) {
 	if err := b.fundSales(ctx, resource); err != nil {
 		return nil, err
 	}
+	// A buyer needs View, which a cluster without access rules gives to nobody.
+	if _, err := b.client.Permission.Grant(ctx, &pb.GrantPermissionRequest{Path: resource, Operations: []string{"View"}, To: []string{user}}); err != nil {
+		return nil, err
+	}
 	key, err := b.client.Identity.CreateAccessKey(ctx, &pb.CreateAccessKeyRequest{Principal: user, Project: b.project(), Resource: resource})
 	if err != nil {
 		return nil, err

@@ -25,9 +25,16 @@ type Admission struct {
 	Standing project.Person
 }
 
-// CheckAccess refuses a person who is not in the project, an archived project, and a resource that lacks the
-// project's security levels. It does not reveal whether the project exists.
+// CheckAccess makes the checks of CheckMember and CheckProject.
 func (a *Admission) CheckAccess(tx *command.Tx) error {
+	if err := a.CheckMember(tx); err != nil {
+		return err
+	}
+	return a.CheckProject(tx)
+}
+
+// CheckMember refuses a person who is disabled or not in the project. It does not reveal whether the project exists.
+func (a *Admission) CheckMember(tx *command.Tx) error {
 	projectPath := a.Project.Path
 	if a.Project.NodeID == 0 || !a.admitsPerson(tx) {
 		return admission.Membership.Refuse(tx, projectPath, fault.Denied.New("%s is not a member of %s", a.Person.Path, projectPath))
@@ -35,6 +42,12 @@ func (a *Admission) CheckAccess(tx *command.Tx) error {
 	if a.Person.NodeID != 0 && acl.Barred(tx, a.Person, identity.Present) {
 		return admission.Membership.Refuse(tx, projectPath, fault.Denied.New("%s is disabled", a.Person.Path))
 	}
+	return nil
+}
+
+// CheckProject refuses an archived project, and a resource that lacks the project's security levels.
+func (a *Admission) CheckProject(tx *command.Tx) error {
+	projectPath := a.Project.Path
 	if err := project.CheckNotArchived(tx, projectPath); err != nil {
 		return err
 	}

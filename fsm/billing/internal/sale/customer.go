@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
@@ -13,6 +14,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
@@ -35,13 +37,11 @@ func authorizeCustomer(tx *command.Tx, req *statev1.ReserveSale, resource *tree.
 	}
 	// The service already knows both names from the user, so they need not be hidden.
 	tx.Disclosed = []path.Path{user.Principal, projectPath}
-	customer := &funds.Admission{
-		Project:  tree.RefTo(tx, projectPath),
-		Person:   tree.Ref{Path: person.Path, NodeID: person.NodeID},
-		Resource: resource.Path,
-		Standing: project.CallerIn(tx, &user, projectPath, tx.Time),
+	customer := &funds.Admission{Person: tree.Ref{Path: person.Path, NodeID: person.NodeID}, Resource: resource.Path}
+	if err := admitUser(tx, &user, projectPath, customer); err != nil {
+		return nil, err
 	}
-	if err := customer.CheckAccess(tx); err != nil {
+	if err := customer.CheckProject(tx); err != nil {
 		return nil, err
 	}
 	if req.Action != "" && !mayPerformAction(tx, customer, req.Action) {
@@ -49,6 +49,44 @@ func authorizeCustomer(tx *command.Tx, req *statev1.ReserveSale, resource *tree.
 			With("reason", "action").With("project", string(projectPath))
 	}
 	return customer, nil
+}
+
+// resourceViewFormat is the first format in which the users of a service need View on its resource.
+const resourceViewFormat = 11
+
+// admitUser decides who may use a service at all, whether or not the request costs money. It requires View on the
+// customer's resource, and membership of the project unless projectPath is empty. It fills in the customer's project.
+func admitUser(tx *command.Tx, user *command.Caller, projectPath path.Path, customer *funds.Admission) error {
+	if tx.Format >= resourceViewFormat {
+		mayView := acl.MayOne(tx, user, tx.Time, command.View)
+		if !mayView(customer.Resource) {
+			// Services show this text to the user, so it must not name the resource.
+			return fault.Denied.New("%s may not use this service: that requires View on its resource", user.Principal).With("reason", "resource")
+		}
+	}
+	if projectPath == "" {
+		return nil
+	}
+	customer.Project = tree.RefTo(tx, projectPath)
+	customer.Standing = project.CallerIn(tx, user, projectPath, tx.Time)
+	return customer.CheckMember(tx)
+}
+
+// AdmitUser answers Identity.Authenticate for a user whose credential is valid for the resource. Unlike Reserve, it
+// admits the members of an archived project, who may still read, and ignores security levels, which limit only where a
+// project's work may run.
+func AdmitUser(v *command.ReadView, user *command.Caller, resourceName string) (*pb.AuthenticateResponse, error) {
+	resource, err := schema.ParseResource(resourceName)
+	if err != nil {
+		return nil, err
+	}
+	projectPath, _ := identity.KeyProject(v, user)
+	customer := &funds.Admission{Person: tree.RefTo(v, user.Principal), Resource: resource}
+	if err := admitUser(v.Trial(kv.FormatOf(v)), user, projectPath, customer); err != nil {
+		return nil, err
+	}
+	isArchived := projectPath != "" && project.IsArchived(v, projectPath)
+	return &pb.AuthenticateResponse{Principal: string(user.Principal), ReadOnly: user.ReadOnly || isArchived, Project: string(projectPath)}, nil
 }
 
 // payingProject returns the project that the order names, or else the project of the user's access key.
