@@ -128,9 +128,6 @@ var priceStories = map[string]func(*priceTrial){
 		p.submit("/do/create-drive", url.Values{"path": {"lab/b"}, "tier": {"archive"}})
 		p.want(p.run("drive show /drive/lab/b"), "archive")
 	},
-	"an overdraft that jobs cannot use": func(p *priceTrial) {
-		p.want(p.run("budget set lab 1 --account /account/pool --resource", p.resource), "--hold-overdraft")
-	},
 	"typos": func(p *priceTrial) {
 		p.put(sumOf("bytes", "GB", ""))
 		p.want(p.change("3 USD per GB", "--metric", "bytse"), "cannot be converted", "exit status 2")

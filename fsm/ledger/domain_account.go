@@ -42,7 +42,7 @@ func AmountsOf(r kv.Reader, p path.Path, id command.ID, now int64) (amounts Amou
 		return amounts
 	}
 	a.resetIfNewDay(now)
-	if amounts.Reservable, ok = a.spendableByHold(a.holdOverdraft); !ok {
+	if amounts.Reservable, ok = a.spendableByHold(holdMayOverdraw(r, a.holdOverdraft)); !ok {
 		amounts.Reservable = money.Max
 	}
 	return amounts

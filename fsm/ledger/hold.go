@@ -23,7 +23,7 @@ type hold struct {
 	held, captured, released, expired money.Amount
 	// Log times in nanoseconds.
 	placed, expires int64
-	// overdraft allows the hold to use the payer's overdraft.
+	// overdraft allowed the hold to use the payer's overdraft before anyHoldOverdrawsFormat. It is now ignored.
 	overdraft bool
 	state     holdState
 	// delegate is an optional principal who may capture and release the hold on behalf of the payee.
@@ -273,12 +273,22 @@ func (b *book) accountPair(debitPath, creditPath, asset string) (debit, credit *
 	return debit, credit, checkParties(asset, []*bookAccount{debit}, []*bookAccount{credit})
 }
 
+// anyHoldOverdrawsFormat is the first format in which a hold may take whatever a payment may.
+const anyHoldOverdrawsFormat = 11
+
+// holdMayOverdraw reports whether a hold may use its payer's overdraft. Older formats go by the setting of the hold or
+// its account.
+func holdMayOverdraw(r kv.Reader, setting bool) bool {
+	return setting || kv.FormatOf(r) >= anyHoldOverdrawsFormat
+}
+
 // reserve checks the limits of both accounts, adds an amount to a new or existing hold, and writes the
 // journal entry.
 func (b *book) reserve(h *hold, debit, credit *bookAccount, amount money.Amount) error {
-	available, bounded := debit.spendableByHold(h.overdraft)
+	useOverdraft := holdMayOverdraw(b.tx, h.overdraft)
+	available, bounded := debit.spendableByHold(useOverdraft)
 	if bounded && amount.Cmp(available) > 0 {
-		return insufficientForHold(debit, h.overdraft, available, amount)
+		return insufficientForHold(debit, useOverdraft, available, amount)
 	}
 	if err := b.canReceive(credit, amount); err != nil {
 		return err

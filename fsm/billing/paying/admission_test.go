@@ -34,8 +34,10 @@ type course struct {
 	bought  int
 }
 
-func newCourse(t *testing.T) *course {
-	c := &course{centre: newCentre(t, system.Format)}
+func newCourse(t *testing.T) *course { return newCourseAt(t, system.Format) }
+
+func newCourseAt(t *testing.T, format uint32) *course {
+	c := &course{centre: newCentre(t, format)}
 	c.student = c.Principal(student, "/role/student")
 	fsmtest.Must(c.Operator, project.AddMember, &pb.AddMemberRequest{Project: team, Principal: student})
 	fsmtest.Must(c.Operator, billing.PinUnixNames, &pb.PinUnixNamesRequest{Resource: slurm, Principals: []string{student}})

@@ -104,11 +104,37 @@ func TestHoldExpiresExactly(t *testing.T) {
 	wantFunds(t, m, "/account/b", "11.00 -0.00 +0.00")
 }
 
-// TestHoldsAndOverdraft: a hold draws on the overdraft if the account says so when
-// it is placed, whatever the account says later.
-func TestHoldsAndOverdraft(t *testing.T) {
+func TestAHoldMayTakeWhateverAPaymentMay(t *testing.T) {
 	t.Parallel()
-	m := newBooks(t)
+	m := newBooksAt(t, 10)
+	open(m, "/account/c", "USD", "50", "")
+	pay(m, "deposit", "/account/bank", "/account/c", "10")
+	from := func(id, amount string) *pb.Step {
+		return holding(&pb.PlaceHold{Id: id, Debit: "/account/c", Credit: "/account/b", Amount: amount})
+	}
+	mustOp(m, from("old", "10"))
+	wantRefused(t, m, fault.Insufficient, "0", extending(&pb.ExtendHold{Id: "early", Hold: "old", Amount: "0.01"}))
+
+	m.Upgrade()
+	mustOp(m, extending(&pb.ExtendHold{Id: "more", Hold: "old", Amount: "20"}))
+	fsmtest.Must(m.Operator, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: "/account/c", HoldOverdraft: new(false)})
+	wantRefused(t, m, fault.Insufficient, "0", from("too-much", "30.01"))
+	mustOp(m, from("new", "30"))
+	wantFunds(t, m, "/account/c", "10.00 -60.00 +0.00")
+	wantRefused(t, m, fault.Insufficient, "0", transferring(of("t", "/account/c", "/account/b", "0.01")))
+	mustOp(m, capturing(&pb.CaptureHold{Id: "paid", Hold: "old"}))
+	wantFunds(t, m, "/account/c", "-20.00 -30.00 +0.00")
+
+	// The daily limit still binds a hold in an unlimited overdraft.
+	fsmtest.Must(m.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: "/account/d", Asset: "USD", Overdraft: ledger.Unlimited, DailyLimit: "5"})
+	wantRefused(t, m, fault.Insufficient, "0", holding(&pb.PlaceHold{Id: "d1", Debit: "/account/d", Credit: "/account/b", Amount: "5.01"}))
+	mustOp(m, holding(&pb.PlaceHold{Id: "d2", Debit: "/account/d", Credit: "/account/b", Amount: "5"}))
+}
+
+// At format 10, a hold draws on the overdraft if the account says so when it is placed, whatever the account says later.
+func TestHoldsAndOverdraftAtFormat10(t *testing.T) {
+	t.Parallel()
+	m := newBooksAt(t, 10)
 	open(m, "/account/c", "USD", "50", "")
 	from := func(id, amount string) *pb.Step {
 		return holding(&pb.PlaceHold{Id: id, Debit: "/account/c", Credit: "/account/b", Amount: amount})

@@ -240,7 +240,7 @@ func (a *artist) reservable(path string) *big.Int {
 	if !ok {
 		return nil
 	}
-	return a.accounts[i].reservable(a.accounts[i].holdOverdraft, a.now)
+	return a.accounts[i].reservable(a.accounts[i].holdOverdraft, a.format, a.now)
 }
 
 func (a *artist) assetOfHold(id string) string {
@@ -291,7 +291,7 @@ func (a *artist) extendStep() *pb.ExtendHold {
 	x := &pb.ExtendHold{Id: a.id(), Hold: a.hold(a.canExtend)}
 	var bound *big.Int
 	if h, ok := a.holds[x.Hold]; ok {
-		bound = a.accounts[h.debit].reservable(h.overdraft, a.now)
+		bound = a.accounts[h.debit].reservable(h.overdraft, a.format, a.now)
 	}
 	x.Amount = a.somePart("amount", a.assetOfHold(x.Hold), bound)
 	if x.Amount == "" && !a.sometimes(20, "by nothing") || a.sometimes(2, "longer") {

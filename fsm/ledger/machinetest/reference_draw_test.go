@@ -113,7 +113,7 @@ func (a *artist) canPay(account *plainAccount) bool {
 
 // canReserve is canPay of holds.
 func (a *artist) canReserve(account *plainAccount) bool {
-	return a.canPay(account) && isPositive(account.reservable(account.holdOverdraft, a.now))
+	return a.canPay(account) && isPositive(account.reservable(account.holdOverdraft, a.format, a.now))
 }
 
 // canTake says whether the account can be paid by the caller, and keep it.

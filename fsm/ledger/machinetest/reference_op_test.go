@@ -432,7 +432,7 @@ func (r *plainRun) reserve(h plainHold, step string, amount *big.Int) *plainFaul
 // holdMore reserves an amount of a hold.
 func (r *plainRun) holdMore(h plainHold, step string, amount *big.Int, description string) *plainFault {
 	debit, credit := r.accounts[h.debit], r.accounts[h.credit]
-	if exceeds(amount, debit.reservable(h.overdraft, r.now)) || exceeds(amount, credit.room()) {
+	if exceeds(amount, debit.reservable(h.overdraft, r.format, r.now)) || exceeds(amount, credit.room()) {
 		return refuse(fault.Insufficient)
 	}
 	if exceeds(plus(h.held, amount), most) {

@@ -268,9 +268,9 @@ func (a *plainAccount) withinDay(bound *big.Int, now int64) *big.Int {
 // spendable is what may be debited at a log time; nil is no bound.
 func (a *plainAccount) spendable(now int64) *big.Int { return a.withinDay(a.available(), now) }
 
-// reservable is what a hold may reserve at a log time.
-func (a *plainAccount) reservable(overdraft bool, now int64) *big.Int {
-	if overdraft {
+// reservable is what a hold may reserve at a log time. From format 11, it is whatever a payment may take.
+func (a *plainAccount) reservable(overdraft bool, format int, now int64) *big.Int {
+	if overdraft || format >= 11 {
 		return a.spendable(now)
 	}
 	own := minus(a.balance(), a.debitsPending)

@@ -133,8 +133,7 @@ type OpenAccountRequest struct {
 	// "normal" (the default); "ephemeral": removed when a command leaves it empty; or "transient":
 	// every command must leave it empty.
 	Kind string `protobuf:"bytes,5,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Whether holds may use the overdraft. Each hold keeps the setting that applied when it was
-	// placed.
+	// Ignored from format 11: a hold may take whatever a payment may, including the overdraft.
 	HoldOverdraft bool `protobuf:"varint,6,opt,name=hold_overdraft,json=holdOverdraft,proto3" json:"hold_overdraft,omitempty"`
 	// A principal. It gets no permissions unless personal is set.
 	Owner string `protobuf:"bytes,7,opt,name=owner,proto3" json:"owner,omitempty"`
@@ -354,8 +353,9 @@ type ChangeAccountRequest struct {
 	// A limit below current use is refused.
 	Overdraft *string `protobuf:"bytes,2,opt,name=overdraft,proto3,oneof" json:"overdraft,omitempty"`
 	// Empty removes the ceiling.
-	Ceiling       *string `protobuf:"bytes,3,opt,name=ceiling,proto3,oneof" json:"ceiling,omitempty"`
-	HoldOverdraft *bool   `protobuf:"varint,4,opt,name=hold_overdraft,json=holdOverdraft,proto3,oneof" json:"hold_overdraft,omitempty"`
+	Ceiling *string `protobuf:"bytes,3,opt,name=ceiling,proto3,oneof" json:"ceiling,omitempty"`
+	// Ignored from format 11.
+	HoldOverdraft *bool `protobuf:"varint,4,opt,name=hold_overdraft,json=holdOverdraft,proto3,oneof" json:"hold_overdraft,omitempty"`
 	// A frozen account allows only the release and expiry of holds.
 	Frozen *bool `protobuf:"varint,5,opt,name=frozen,proto3,oneof" json:"frozen,omitempty"`
 	// Empty removes the owner.
@@ -1226,9 +1226,10 @@ type AccountResponse struct {
 	// "open", "frozen" or "closed".
 	State string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
 	// Grows with every change of the account, its balances included.
-	Version       uint64 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
-	Overdraft     string `protobuf:"bytes,6,opt,name=overdraft,proto3" json:"overdraft,omitempty"`
-	Ceiling       string `protobuf:"bytes,7,opt,name=ceiling,proto3" json:"ceiling,omitempty"`
+	Version   uint64 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
+	Overdraft string `protobuf:"bytes,6,opt,name=overdraft,proto3" json:"overdraft,omitempty"`
+	Ceiling   string `protobuf:"bytes,7,opt,name=ceiling,proto3" json:"ceiling,omitempty"`
+	// Ignored from format 11: holds may use the overdraft even if this is false.
 	HoldOverdraft bool   `protobuf:"varint,8,opt,name=hold_overdraft,json=holdOverdraft,proto3" json:"hold_overdraft,omitempty"`
 	DailyLimit    string `protobuf:"bytes,13,opt,name=daily_limit,json=dailyLimit,proto3" json:"daily_limit,omitempty"`
 	// The amount spent since midnight UTC; empty without a daily limit.

@@ -82,7 +82,7 @@ type HoldResponse struct {
 	State            string `protobuf:"bytes,10,opt,name=state,proto3" json:"state,omitempty"`
 	PlacedUnixNanos  int64  `protobuf:"varint,11,opt,name=placed_unix_nanos,json=placedUnixNanos,proto3" json:"placed_unix_nanos,omitempty"`
 	ExpiresUnixNanos int64  `protobuf:"varint,12,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
-	// Whether it may use the overdraft of the payer.
+	// Ignored from format 11: the hold may use the payer's overdraft even if this is false.
 	Overdraft   bool   `protobuf:"varint,13,opt,name=overdraft,proto3" json:"overdraft,omitempty"`
 	Delegate    string `protobuf:"bytes,14,opt,name=delegate,proto3" json:"delegate,omitempty"`
 	Description string `protobuf:"bytes,15,opt,name=description,proto3" json:"description,omitempty"`

@@ -61,7 +61,7 @@ those changes too.`,
 			"overdraft":      `how far below zero the balance may go, or "unlimited" (default 0)`,
 			"ceiling":        `the highest balance, including pending credits, or "none" (default none)`,
 			"daily-limit":    `spending limit per UTC day, or "none" (default none)`,
-			"hold-overdraft": "holds may use the overdraft (default: they may not)",
+			"hold-overdraft": holdOverdraftHelp,
 			"owner":          `a principal, or "none"; for information only, and grants no permissions (default none)`,
 		},
 		Hint: func(err error) error { return cli.HintVisible(hintAsset(err)) },
@@ -81,6 +81,7 @@ those changes too.`,
 	acceptNone(cmd, "ceiling", "daily-limit", "owner")
 	acceptPersonName(g, cmd, "owner")
 	addPersonalFlag(g, cmd, account)
+	hideHoldOverdraft(cmd)
 	return cmd
 }
 
@@ -135,7 +136,6 @@ func printAccount(w io.Writer, response proto.Message) {
 	cli.Row(w, "opened", cli.FormatTime(account.OpenedUnixNanos))
 	cli.Row(w, "overdraft", account.Overdraft)
 	cli.Row(w, "ceiling", orNone(account.Ceiling))
-	cli.Row(w, "hold overdraft", cli.YesNo(account.HoldOverdraft))
 	cli.Row(w, "daily limit", orNone(account.DailyLimit))
 	if account.DailyLimit != "" {
 		cli.Row(w, "spent today", account.SpentToday)
@@ -191,7 +191,7 @@ its revenue account. A refund does not count.`,
 			"overdraft":      `how far below zero the balance may go, or "unlimited" (default: unchanged)`,
 			"ceiling":        `the highest balance, or "none" (default: unchanged)`,
 			"daily-limit":    `spending limit per UTC day, or "none" (default: unchanged)`,
-			"hold-overdraft": "whether new holds may use the overdraft (default: unchanged)",
+			"hold-overdraft": holdOverdraftHelp,
 			"if-version":     ifVersionHelp,
 		},
 		Hint: ledger.HintAccount,
@@ -199,8 +199,9 @@ its revenue account. A refund does not count.`,
 		ArgTypes:  argtype.Args{argtype.Account},
 		FlagTypes: argtype.Flags{"ceiling": argtype.Amount, "daily-limit": argtype.Amount, "overdraft": argtype.Amount},
 	}.Command(g)
-	requireAnyFlag(cmd, "no limit to set: give --overdraft, --ceiling, --hold-overdraft or --daily-limit", "overdraft", "ceiling", "hold-overdraft", "daily-limit")
+	requireAnyFlag(cmd, "no limit to set: give --overdraft, --ceiling or --daily-limit", "overdraft", "ceiling", "hold-overdraft", "daily-limit")
 	acceptNone(cmd, "ceiling", "daily-limit")
+	hideHoldOverdraft(cmd)
 	return cmd
 }
 

@@ -34,6 +34,22 @@ func acceptNone(cmd *cobra.Command, flags ...string) {
 	})
 }
 
+const holdOverdraftHelp = "has no effect from format 11: holds may always use the overdraft"
+
+// hideHoldOverdraft hides --hold-overdraft, which the manual of 0.10 lists, and refuses the value that the cluster would
+// not honour.
+func hideHoldOverdraft(cmd *cobra.Command) {
+	flag := cmd.Flag("hold-overdraft")
+	flag.Hidden = true
+	cli.Check(cmd, func(*cobra.Command, []string) error {
+		if flag.Changed && flag.Value.String() == "false" {
+			return cli.Usage("--hold-overdraft=false is no longer supported, because holds and jobs may always use an overdraft: " +
+				"lower --overdraft, or set a budget for the project")
+		}
+		return nil
+	})
+}
+
 // addMetadataFlag adds --metadata, and parses its values into metadata. extraHelp is appended to the flag's help.
 func addMetadataFlag(cmd *cobra.Command, metadata *[]*pb.Metadatum, extraHelp string) {
 	pairs := cmd.Flags().StringArray("metadata", nil, "KEY=VALUE to store with the account, at most 16; may be repeated"+extraHelp)

@@ -84,8 +84,7 @@ Allocations are outside the budget. For periods and shares, see "acquired projec
 		Print: func(w io.Writer, answer proto.Message) {
 			printNewBudget(w, cmd, g, req, answer.(*pb.SetPayerResponse))
 		},
-		Hint:    hintBudgetFlags,
-		Warning: project.WarnOfOverdraft,
+		Hint: hintBudgetFlags,
 
 		ArgTypes:  argtype.Args{argtype.Project, argtype.Amount},
 		FlagTypes: argtype.Flags{"account": argtype.Account, "resource": argtype.Resource},

@@ -90,7 +90,7 @@ var showHold = cli.Verb{
 	Short:   "Show a hold, with its captured and released amounts",
 	Example: "  acquired ledger hold show job-7",
 	Shows: "id from=debit to=credit asset state held captured released expired remaining placed_unix_nanos expires_unix_nanos " +
-		"overdraft delegate document description index",
+		"delegate document description index",
 }
 
 var periodVerbs = []cli.Verb{{

@@ -70,7 +70,6 @@ func payerCommand(g *cli.Globals) *cobra.Command {
 
 func setPayerCommand(g *cli.Globals) *cobra.Command {
 	req, verb := &pb.SetPayerRequest{}, setPayer
-	verb.Warning = WarnOfOverdraft
 	verb.Print = func(w io.Writer, answer proto.Message) {
 		res := answer.(*pb.SetPayerResponse)
 		said := proto.CloneOf(req)

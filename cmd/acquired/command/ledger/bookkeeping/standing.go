@@ -25,13 +25,11 @@ type Standing struct {
 	MaxDebt, MaxBalance *big.Int
 	// Today is the unspent part of the daily limit. A credit does not raise it. nil is no limit.
 	Today *big.Int
-	// OwnHolds is set if holds may not use the overdraft.
-	OwnHolds bool
 }
 
 // StandingOf returns an account's current standing.
 func StandingOf(a *pb.AccountResponse) (s Standing, err error) {
-	s.Status, s.OwnHolds = a.State, !a.HoldOverdraft
+	s.Status = a.State
 	b := a.Balance
 	for _, amount := range []struct {
 		is         *big.Int
@@ -109,8 +107,6 @@ func (s *Standing) Pay(amount *big.Int, hold bool) *fault.Fault {
 	switch {
 	case s.Status != "" && s.Status != "open":
 		return fault.Conflict.New("is %s", s.Status)
-	case hold && s.OwnHolds && isLess(&s.Own, amount):
-		return fault.Insufficient.New("has insufficient funds available for holds")
 	case isLess(s.Today, amount):
 		return fault.Insufficient.New("would exceed its daily limit")
 	case isLess(s.Available(), amount):

@@ -45,7 +45,7 @@ func TestStandings(t *testing.T) {
 	if refused := free.Pay(big.NewInt(1), true); refused != nil {
 		t.Errorf("an account without limits: got %v", refused)
 	}
-	s, err = StandingOf(&pb.AccountResponse{State: "open", HoldOverdraft: true, Overdraft: ledgercli.Unlimited, Balance: &pb.BalanceResponse{
+	s, err = StandingOf(&pb.AccountResponse{State: "open", Overdraft: ledgercli.Unlimited, Balance: &pb.BalanceResponse{
 		DebitsPosted: "0", CreditsPosted: "0", DebitsPending: "0", CreditsPending: "0",
 	}})
 	if err != nil || s.Available() != nil || s.Room() != nil || s.Pay(big.NewInt(1), true) != nil {
@@ -85,19 +85,18 @@ func TestStandingsOfADay(t *testing.T) {
 	}
 }
 
-// TestHoldsWithoutOverdraft reserves of what an account has, not of its overdraft.
-func TestHoldsWithoutOverdraft(t *testing.T) {
+func TestHoldsAndPaymentsShareTheOverdraft(t *testing.T) {
 	t.Parallel()
-	s := &Standing{Status: "open", Own: *big.NewInt(200), MaxDebt: big.NewInt(300), OwnHolds: true}
+	s := &Standing{Status: "open", Own: *big.NewInt(200), MaxDebt: big.NewInt(300)}
 	for _, step := range []struct {
 		reserve int64
 		refused bool
-	}{{201, true}, {150, false}, {51, true}, {50, false}} {
+	}{{501, true}, {150, false}, {351, true}, {100, false}} {
 		if refused := s.Pay(big.NewInt(step.reserve), true); (refused != nil) != step.refused {
 			t.Errorf("reserve %d: got %v, want a refusal: %v", step.reserve, refused, step.refused)
 		}
 	}
-	if refused := s.Pay(big.NewInt(300), false); refused != nil || s.Available().Sign() != 0 || s.Own.Int64() != -300 {
+	if refused := s.Pay(big.NewInt(250), false); refused != nil || s.Available().Sign() != 0 || s.Own.Int64() != -300 {
 		t.Errorf("debit the overdraft: got %v, %s available, %s own", refused, s.Available(), &s.Own)
 	}
 }

@@ -39,7 +39,7 @@ func (i *journalImporter) setStanding(a *importedAccount, answer *pb.AccountResp
 	}
 	isUncertain := i.rehearsal && (answer.Kind == "ephemeral" || i.books.overlap)
 	if a.isUnrestricted() || isUncertain {
-		a.MaxDebt, a.MaxBalance, a.Today, a.OwnHolds = nil, nil, nil, false
+		a.MaxDebt, a.MaxBalance, a.Today = nil, nil, nil
 	}
 	return nil
 }

@@ -75,7 +75,7 @@ func (i *journalImporter) findDelegate(ctx context.Context, h *importedHold) err
 }
 
 // holdsInOrder returns the holds in the order in which to place them. Those that may not use the overdraft
-// come first, because they need the account's own funds.
+// at format 10 come first, because they need the account's own funds.
 func (b *journalBooks) holdsInOrder() []*importedHold {
 	return slices.SortedStableFunc(slices.Values(b.holds), func(a, b *importedHold) int {
 		switch {
@@ -133,9 +133,6 @@ func (i *journalImporter) placeHold(ctx context.Context, h *importedHold) error 
 	if err := i.simulate(h.line, reservation, true); err != nil {
 		return err
 	}
-	if overdraft && !h.Overdraft && debit.unfinished() {
-		i.note("hold %s may use the overdraft of %s, because it exceeds the account's funds", h.ID, h.Debit)
-	}
 	if !i.done.DryRun {
 		if err := i.sendHold(ctx, h, debit, credit, overdraft); err != nil {
 			return fmt.Errorf("%s, line %d: %w", i.books.file, h.line, err)
@@ -144,7 +141,7 @@ func (i *journalImporter) placeHold(ctx context.Context, h *importedHold) error 
 	return nil
 }
 
-// sendHold places a hold. A hold takes its use of the overdraft from the account's setting at that moment, so
+// sendHold places a hold. At format 10, a hold may use the overdraft only if its account's setting allows that, so
 // sendHold first changes the setting of an unfinished account if necessary.
 func (i *journalImporter) sendHold(ctx context.Context, h *importedHold, debit, credit *importedAccount, overdraft bool) error {
 	if err := i.openNeeded(ctx, debit, credit); err != nil {

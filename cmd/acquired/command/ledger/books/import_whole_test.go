@@ -7,7 +7,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -202,8 +201,7 @@ func TestImportMakesAllAgain(t *testing.T) {
 		fmt.Sprint(bound, " entries of refunds, exchanges, invoices and cheques are transfers: what was refunded does not count, and all can be refunded"),
 		"cheque odd-12 is open where the file comes from", "invoice odd-13 is open where the file comes from",
 	}
-	notes := slices.DeleteFunc(done.Notes, func(note string) bool { return strings.Contains(note, "may use the overdraft") })
-	if diff := cmp.Diff(want, notes); diff != "" {
+	if diff := cmp.Diff(want, done.Notes); diff != "" {
 		t.Errorf("notes differ (-want +got):\n%s", diff)
 	}
 	if done.HoldsPlaced < 4 || done.Passing != 2 || done.Periods != 2 ||
@@ -341,8 +339,7 @@ func TestImportOfHolds(t *testing.T) {
 	for _, dryRun := range []bool{true, false} {
 		done := mustImport(t, c, first, dryRun)
 		notes := strings.Join(done.Notes, "\n")
-		if done.HoldsPlaced != 2 || done.HoldsExpired != 1 || !strings.Contains(notes, "hold much may use the overdraft of /account/ann") ||
-			!strings.Contains(notes, "hold fits has no delegate: there is no /user/nobody") {
+		if done.HoldsPlaced != 2 || done.HoldsExpired != 1 || !strings.Contains(notes, "hold fits has no delegate: there is no /user/nobody") {
 			t.Errorf("dry run %v: got %+v, want two holds, one expired and a note", dryRun, done)
 		}
 	}

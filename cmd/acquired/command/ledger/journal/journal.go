@@ -86,7 +86,7 @@ type Hold struct {
 	ID, Debit, Credit, Asset, Remaining string
 	// Expires is in nanoseconds since 1970.
 	Expires int64
-	// Overdraft is set if the hold may use the payer's overdraft.
+	// Overdraft is set if the hold may use the payer's overdraft at format 10. Later formats ignore it.
 	Overdraft bool
 	Delegate  string
 	// Document is the cheque that was cashed into the hold, if any.

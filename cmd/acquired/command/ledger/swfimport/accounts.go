@@ -117,7 +117,7 @@ func (i *importer) plannedAccount(path string) (*pb.AccountResponse, error) {
 	if path == i.flags.payee {
 		return account, nil
 	}
-	account.HoldOverdraft, account.Overdraft = true, i.flags.overdraft
+	account.Overdraft = i.flags.overdraft
 	if i.flags.overdraft == ledgercli.Unlimited {
 		return account, nil
 	}
@@ -129,8 +129,8 @@ func (i *importer) plannedAccount(path string) (*pb.AccountResponse, error) {
 	return account, nil
 }
 
-// openAccount opens an account. A user's account starts without funds, so its holds may use the overdraft. It
-// is not an error if a concurrent import has opened the account since prepare.
+// openAccount opens an account. A user's account starts without funds, so its holds need the overdraft, which
+// format 10 must be told. It is not an error if a concurrent import has opened the account since prepare.
 func (i *importer) openAccount(ctx context.Context, path string) error {
 	request := &pb.OpenAccountRequest{Path: path, Asset: i.flags.asset}
 	if path != i.flags.payee {

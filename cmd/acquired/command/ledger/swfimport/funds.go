@@ -2,7 +2,6 @@ package swfimport
 
 import (
 	"math/big"
-	"slices"
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/command/ledger/bookkeeping"
@@ -126,9 +125,5 @@ func (i *importer) bounds(a *pb.AccountResponse, n *need) ([]bound, error) {
 	if a.Path == i.flags.payee {
 		return []bound{{s.Room(), n.most, "of room below its ceiling", "at once"}}, nil
 	}
-	bounds := []bound{{s.Available(), n.most, "available", "at once"}, {s.Today, n.reserved, "left of its daily limit", "today"}}
-	if s.OwnHolds {
-		bounds = slices.Insert(bounds, 0, bound{&s.Own, n.most, "available for holds", "at once"})
-	}
-	return bounds, nil
+	return []bound{{s.Available(), n.most, "available", "at once"}, {s.Today, n.reserved, "left of its daily limit", "today"}}, nil
 }

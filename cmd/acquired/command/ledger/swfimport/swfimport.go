@@ -128,7 +128,7 @@ The timeout is 5 minutes, unless --timeout is set.`,
 	argtype.DeclareFlag(cmd.Flags(), "from", argtype.ExactAccount)
 	cmd.Flags().StringVar(&flags.payee, "to", "", "account that is paid")
 	argtype.DeclareFlag(cmd.Flags(), "to", argtype.ExactAccount)
-	cmd.Flags().StringVar(&flags.overdraft, "overdraft", flags.overdraft, `overdraft of new user accounts, which holds may use, or "unlimited"`)
+	cmd.Flags().StringVar(&flags.overdraft, "overdraft", flags.overdraft, `overdraft of new user accounts, or "unlimited"`)
 	argtype.DeclareFlag(cmd.Flags(), "overdraft", argtype.Amount)
 	cmd.Flags().StringVar(&flags.name, "log", "", "name of the log in ids (default: PREFIX without /account/)")
 	cmd.Flags().Uint32Var(&flags.scale, "scale", flags.scale, "decimal places of the asset, if it is created")

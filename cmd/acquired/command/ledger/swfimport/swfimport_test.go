@@ -252,16 +252,16 @@ func TestImportEffective(t *testing.T) {
 
 func TestImportMeans(t *testing.T) {
 	t.Parallel()
-	account := func(path, overdraft, ceiling string, holdOverdraft bool) *pb.AccountResponse {
+	account := func(path, overdraft, ceiling string) *pb.AccountResponse {
 		return &pb.AccountResponse{
-			Path: path, State: "open", Overdraft: overdraft, Ceiling: ceiling, HoldOverdraft: holdOverdraft,
+			Path: path, State: "open", Overdraft: overdraft, Ceiling: ceiling,
 			Balance: &pb.BalanceResponse{CreditsPosted: "9.00", DebitsPosted: "4.00", DebitsPending: "3.00", CreditsPending: "1.00"},
 		}
 	}
-	frozen := account("/account/lab/user-7", ledgercli.Unlimited, "", true)
+	frozen := account("/account/lab/user-7", ledgercli.Unlimited, "")
 	frozen.State = "frozen"
 	daily := func(limit, spent string) *pb.AccountResponse {
-		a := account("/account/lab/user-7", ledgercli.Unlimited, "", true)
+		a := account("/account/lab/user-7", ledgercli.Unlimited, "")
 		a.DailyLimit, a.SpentToday = limit, spent
 		return a
 	}
@@ -271,16 +271,14 @@ func TestImportMeans(t *testing.T) {
 		need    int64
 		want    string
 	}{
-		{"what it has", account("/account/lab/user-7", "5.00", "", false), 200, ""},
-		{"the overdraft is not for holds", account("/account/lab/user-7", "5.00", "", false), 201, "has 2.00 USD available for holds, but up to 2.01 is needed at once"},
-		{"an overdraft for holds", account("/account/lab/user-7", "5.00", "", true), 700, ""},
-		{"more than the overdraft", account("/account/lab/user-7", "5.00", "", true), 701, "has 7.00 USD available, but up to 7.01"},
-		{"unlimited", account("/account/lab/user-7", ledgercli.Unlimited, "", true), 1e9, ""},
-		{"unlimited but for holds", account("/account/lab/user-7", ledgercli.Unlimited, "", false), 201, "has 2.00 USD available for holds"},
-		{"a payee", account("/account/centre", "0.00", "", false), 1e9, ""},
-		{"room", account("/account/centre", "0.00", "10.00", false), 400, ""},
-		{"no room", account("/account/centre", "0.00", "10.00", false), 401, "has 4.00 USD of room below its ceiling, but up to 4.01"},
-		{"above the ceiling", account("/account/centre", "0.00", "5.00", false), 1, "has 0.00 USD of room"},
+		{"what it has", account("/account/lab/user-7", "5.00", ""), 200, ""},
+		{"the overdraft", account("/account/lab/user-7", "5.00", ""), 700, ""},
+		{"more than the overdraft", account("/account/lab/user-7", "5.00", ""), 701, "has 7.00 USD available, but up to 7.01"},
+		{"unlimited", account("/account/lab/user-7", ledgercli.Unlimited, ""), 1e9, ""},
+		{"a payee", account("/account/centre", "0.00", ""), 1e9, ""},
+		{"room", account("/account/centre", "0.00", "10.00"), 400, ""},
+		{"no room", account("/account/centre", "0.00", "10.00"), 401, "has 4.00 USD of room below its ceiling, but up to 4.01"},
+		{"above the ceiling", account("/account/centre", "0.00", "5.00"), 1, "has 0.00 USD of room"},
 		{"frozen", frozen, 1, "/account/lab/user-7 is frozen"},
 		{"frozen and nothing to do", frozen, 0, ""},
 		{"what the day leaves", daily("10.00", "4.00"), 300, ""},
