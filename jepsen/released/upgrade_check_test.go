@@ -1,10 +1,15 @@
 package released
 
 import (
+	"errors"
 	"path/filepath"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"acquired/jepsen/cluster"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // wantUpgradeNotes compares the topics of upgrade --check, and returns the commands of each.
@@ -107,4 +112,66 @@ func TestUpgradeCheckNamesWrongScales(t *testing.T) {
 	x.wantOutput(t, "acquired cluster doctor 2>&1", "/resource/bench")
 	x.must(t, setPrice)
 	x.wantUpgradeNotes(t, "defaults")
+}
+
+// TestUpgradeCheckNamesBuyersAndOverdrafts asks a node of format 10, and then sees that the upgrade does what the notes say.
+func TestUpgradeCheckNamesBuyersAndOverdrafts(t *testing.T) {
+	t.Parallel()
+	old := startWithAccounts(t, lastProgram(t))
+	for _, command := range []string{
+		"account create /account/grant --asset EUR --overdraft 100",
+		"account create /account/allowed --asset EUR --overdraft 100 --hold-overdraft",
+		"ledger transfer /account/bank /account/lab 10",
+		"service create llm --price '0.01 EUR per token' --metric tokens --revenue /account/bank --context-file llm.context",
+		"user add bo", "user add cy", "user add di",
+		"project create lab --manager /user/admin --member /user/bo --member /user/cy --member /user/di",
+		"budget set lab 50 --account /account/lab --account /account/allowed --account /account/grant",
+	} {
+		old.must(t, "acquired "+command)
+	}
+	// bo has a key for the service, and has yet to buy. cy and di buy with a key for the project.
+	for user, limit := range map[string]string{"bo": "--for /resource/llm", "cy": "", "di": ""} {
+		old.save(t, user+".json", "acquired identity access-key create /user/"+user+" --project lab -o json "+limit)
+	}
+	buy := func(user string) error {
+		var key struct{ ID, Secret string }
+		old.decode(t, "cat "+user+".json", &key)
+		usage := old.cluster.Dial().Usage
+		tokens := []*pb.SaleMeasure{{Name: "tokens", Quantity: "1"}}
+		res, err := usage.Reserve(t.Context(), &pb.ReserveRequest{Authorization: "Bearer " + key.ID + ":" + key.Secret, Resource: "/resource/llm", AtMost: tokens})
+		if err == nil {
+			_, err = usage.Finish(t.Context(), &pb.FinishRequest{Id: res.Sale.Id, Measures: tokens})
+		}
+		return err
+	}
+	old.must(t, "acquired permission deny /resource/llm --op View --to /user/bo --to /user/cy")
+	if err := errors.Join(buy("cy"), buy("di")); err != nil {
+		t.Fatal(err)
+	}
+
+	x := old.with(cluster.Binary(t))
+	commands := x.wantUpgradeNotes(t, "buyers", "overdrafts")
+	want := map[string][]string{
+		"buyers":     {"acquired acl explain View /resource/llm --principal /user/bo", "acquired acl explain View /resource/llm --principal /user/cy"},
+		"overdrafts": {"acquired account show /account/grant # overdraft 100.00, pays for /project/lab"},
+	}
+	if diff := cmp.Diff(want, commands); diff != "" {
+		t.Errorf("commands (-want +got):\n%s", diff)
+	}
+	x.wantOutput(t, want["buyers"][0], "/user/bo")
+	x.wantOutput(t, want["overdrafts"][0], "100.00")
+
+	replaceProgram(x.cluster, x.program, "node1")
+	x.must(t, "acquired cluster upgrade")
+	x.wantUpgradeNotes(t)
+	x.must(t, "acquired ledger hold /account/grant /account/bank 100")
+	for _, user := range []string{"bo", "cy"} {
+		if err := buy(user); !errors.Is(err, fault.Denied) {
+			t.Errorf("%s: got %v, want a denial", user, err)
+		}
+	}
+	if err := buy("di"); err != nil {
+		t.Error(err)
+	}
+	x.must(t, "acquired usage verify")
 }

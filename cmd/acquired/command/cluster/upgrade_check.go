@@ -119,6 +119,16 @@ var upgradeChecks = []upgradeCheck{
 		text: "These prices keep a scale that may have been guessed from their unit. " +
 			"If a quantity is wrong, set the price again with --per",
 	},
+	{
+		topic: "buyers", when: beforeUpgrade, formats: []uint32{10}, commands: buyerWithoutViewSteps,
+		text: "These users have a key for a service or have bought from it lately, but may not View its resource. " +
+			"The service will refuse them. If they should keep it, give them View. To see what hides it",
+	},
+	{
+		topic: "overdrafts", when: beforeUpgrade, formats: []uint32{10}, commands: payingOverdraftSteps,
+		text: "These accounts pay for projects, and their overdrafts will also start jobs and sales. " +
+			"If one is meant only for late bills, lower it or give the project a budget. Review them",
+	},
 }
 
 // checkedUpgrade is the result of upgrade --check.
