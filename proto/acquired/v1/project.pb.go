@@ -1020,9 +1020,13 @@ type ChangeProjectRequest struct {
 	// True archives the project with its subprojects: they start nothing new, and keep their members, funds
 	// and history. False undoes that, and requires Admin on the highest path, up to /project, on which the
 	// caller who archived it had Admin. It cannot be combined with another change.
-	Archived      *bool `protobuf:"varint,21,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Archived *bool `protobuf:"varint,21,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
+	// Corrects the past: reports and statements show the given fields from the month of this time on, which
+	// replaces their later values. It cannot be in a future month. 0 is this month or, for a field's first
+	// value, all months.
+	StartUnixNanos int64 `protobuf:"varint,22,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ChangeProjectRequest) Reset() {
@@ -1097,11 +1101,20 @@ func (x *ChangeProjectRequest) GetArchived() bool {
 	return false
 }
 
+func (x *ChangeProjectRequest) GetStartUnixNanos() int64 {
+	if x != nil {
+		return x.StartUnixNanos
+	}
+	return 0
+}
+
 type ChangeProjectResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// What ended for the manager who was replaced, if anything.
-	Effects       *MembershipEffects `protobuf:"bytes,2,opt,name=effects,proto3" json:"effects,omitempty"`
+	Effects *MembershipEffects `protobuf:"bytes,2,opt,name=effects,proto3" json:"effects,omitempty"`
+	// The request has no start, and last month keeps the old value of a field that it has changed.
+	PastKept      bool `protobuf:"varint,3,opt,name=past_kept,json=pastKept,proto3" json:"past_kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1148,6 +1161,13 @@ func (x *ChangeProjectResponse) GetEffects() *MembershipEffects {
 		return x.Effects
 	}
 	return nil
+}
+
+func (x *ChangeProjectResponse) GetPastKept() bool {
+	if x != nil {
+		return x.PastKept
+	}
+	return false
 }
 
 type RemoveProjectRequest struct {
@@ -2592,20 +2612,22 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\tmapped_by\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\bmappedBy\x12 \n" +
 	"\bdisabled\x18\a \x01(\bB\x04\x80\xa6&\x01R\bdisabled\x12#\n" +
 	"\n" +
-	"invited_by\x18\b \x01(\tB\x04\x80\xa6&\x01R\tinvitedBy\"\x81\x02\n" +
+	"invited_by\x18\b \x01(\tB\x04\x80\xa6&\x01R\tinvitedBy\"\xb1\x02\n" +
 	"\x14ChangeProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x19\n" +
 	"\x05title\x18\x02 \x01(\tH\x00R\x05title\x88\x01\x01\x12%\n" +
 	"\vdescription\x18\x03 \x01(\tH\x01R\vdescription\x88\x01\x01\x12\x18\n" +
 	"\amanager\x18\x04 \x01(\tR\amanager\x121\n" +
 	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\x12\x1f\n" +
-	"\barchived\x18\x15 \x01(\bH\x02R\barchived\x88\x01\x01B\b\n" +
+	"\barchived\x18\x15 \x01(\bH\x02R\barchived\x88\x01\x01\x12.\n" +
+	"\x10start_unix_nanos\x18\x16 \x01(\x03B\x04\x80\xa6&\x01R\x0estartUnixNanosB\b\n" +
 	"\x06_titleB\x0e\n" +
 	"\f_descriptionB\v\n" +
-	"\t_archived\"m\n" +
+	"\t_archived\"\x90\x01\n" +
 	"\x15ChangeProjectResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12>\n" +
-	"\aeffects\x18\x02 \x01(\v2\x1e.acquired.v1.MembershipEffectsB\x04\x80\xa6&\x01R\aeffects\"*\n" +
+	"\aeffects\x18\x02 \x01(\v2\x1e.acquired.v1.MembershipEffectsB\x04\x80\xa6&\x01R\aeffects\x12!\n" +
+	"\tpast_kept\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\bpastKept\"*\n" +
 	"\x14RemoveProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\"-\n" +
 	"\x15RemoveProjectResponse\x12\x14\n" +

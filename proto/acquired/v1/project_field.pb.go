@@ -90,8 +90,11 @@ type ProjectDetails struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
 	// Empty for a removed project.
-	Title         string          `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"`
-	Fields        []*ProjectField `protobuf:"bytes,3,rep,name=fields,proto3" json:"fields,omitempty"`
+	Title string `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"`
+	// The values at the end of the statement's last month.
+	Fields []*ProjectField `protobuf:"bytes,3,rep,name=fields,proto3" json:"fields,omitempty"`
+	// The values in the statement's earlier months, if they were different. Oldest first.
+	Earlier       []*EarlierFields `protobuf:"bytes,4,rep,name=earlier,proto3" json:"earlier,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -147,6 +150,67 @@ func (x *ProjectDetails) GetFields() []*ProjectField {
 	return nil
 }
 
+func (x *ProjectDetails) GetEarlier() []*EarlierFields {
+	if x != nil {
+		return x.Earlier
+	}
+	return nil
+}
+
+// EarlierFields are all the fields that a project had before a change.
+type EarlierFields struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The last month that ended with these values, such as "2027-01".
+	LastMonth     string          `protobuf:"bytes,1,opt,name=last_month,json=lastMonth,proto3" json:"last_month,omitempty"`
+	Fields        []*ProjectField `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EarlierFields) Reset() {
+	*x = EarlierFields{}
+	mi := &file_acquired_v1_project_field_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EarlierFields) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EarlierFields) ProtoMessage() {}
+
+func (x *EarlierFields) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_project_field_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EarlierFields.ProtoReflect.Descriptor instead.
+func (*EarlierFields) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *EarlierFields) GetLastMonth() string {
+	if x != nil {
+		return x.LastMonth
+	}
+	return ""
+}
+
+func (x *EarlierFields) GetFields() []*ProjectField {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
 // PutFieldRequest replaces the definition of a field. The values that projects have stay.
 type PutFieldRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -167,7 +231,7 @@ type PutFieldRequest struct {
 
 func (x *PutFieldRequest) Reset() {
 	*x = PutFieldRequest{}
-	mi := &file_acquired_v1_project_field_proto_msgTypes[2]
+	mi := &file_acquired_v1_project_field_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -179,7 +243,7 @@ func (x *PutFieldRequest) String() string {
 func (*PutFieldRequest) ProtoMessage() {}
 
 func (x *PutFieldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_field_proto_msgTypes[2]
+	mi := &file_acquired_v1_project_field_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -192,7 +256,7 @@ func (x *PutFieldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutFieldRequest.ProtoReflect.Descriptor instead.
 func (*PutFieldRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{2}
+	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PutFieldRequest) GetName() string {
@@ -239,7 +303,7 @@ type PutFieldResponse struct {
 
 func (x *PutFieldResponse) Reset() {
 	*x = PutFieldResponse{}
-	mi := &file_acquired_v1_project_field_proto_msgTypes[3]
+	mi := &file_acquired_v1_project_field_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -251,7 +315,7 @@ func (x *PutFieldResponse) String() string {
 func (*PutFieldResponse) ProtoMessage() {}
 
 func (x *PutFieldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_field_proto_msgTypes[3]
+	mi := &file_acquired_v1_project_field_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -264,7 +328,7 @@ func (x *PutFieldResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutFieldResponse.ProtoReflect.Descriptor instead.
 func (*PutFieldResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{3}
+	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PutFieldResponse) GetIndex() uint64 {
@@ -282,7 +346,7 @@ type FieldsRequest struct {
 
 func (x *FieldsRequest) Reset() {
 	*x = FieldsRequest{}
-	mi := &file_acquired_v1_project_field_proto_msgTypes[4]
+	mi := &file_acquired_v1_project_field_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -294,7 +358,7 @@ func (x *FieldsRequest) String() string {
 func (*FieldsRequest) ProtoMessage() {}
 
 func (x *FieldsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_field_proto_msgTypes[4]
+	mi := &file_acquired_v1_project_field_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -307,7 +371,7 @@ func (x *FieldsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldsRequest.ProtoReflect.Descriptor instead.
 func (*FieldsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{4}
+	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{5}
 }
 
 type FieldsResponse struct {
@@ -320,7 +384,7 @@ type FieldsResponse struct {
 
 func (x *FieldsResponse) Reset() {
 	*x = FieldsResponse{}
-	mi := &file_acquired_v1_project_field_proto_msgTypes[5]
+	mi := &file_acquired_v1_project_field_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -332,7 +396,7 @@ func (x *FieldsResponse) String() string {
 func (*FieldsResponse) ProtoMessage() {}
 
 func (x *FieldsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_field_proto_msgTypes[5]
+	mi := &file_acquired_v1_project_field_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -345,7 +409,7 @@ func (x *FieldsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldsResponse.ProtoReflect.Descriptor instead.
 func (*FieldsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{5}
+	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *FieldsResponse) GetFields() []*ProjectFieldDefinition {
@@ -366,7 +430,7 @@ type ProjectFieldDefinition struct {
 
 func (x *ProjectFieldDefinition) Reset() {
 	*x = ProjectFieldDefinition{}
-	mi := &file_acquired_v1_project_field_proto_msgTypes[6]
+	mi := &file_acquired_v1_project_field_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -378,7 +442,7 @@ func (x *ProjectFieldDefinition) String() string {
 func (*ProjectFieldDefinition) ProtoMessage() {}
 
 func (x *ProjectFieldDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_field_proto_msgTypes[6]
+	mi := &file_acquired_v1_project_field_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -391,7 +455,7 @@ func (x *ProjectFieldDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProjectFieldDefinition.ProtoReflect.Descriptor instead.
 func (*ProjectFieldDefinition) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{6}
+	return file_acquired_v1_project_field_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ProjectFieldDefinition) GetName() string {
@@ -423,11 +487,16 @@ const file_acquired_v1_project_field_proto_rawDesc = "" +
 	"\fProjectField\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\x12\x14\n" +
-	"\x05label\x18\x03 \x01(\tR\x05label\"s\n" +
+	"\x05label\x18\x03 \x01(\tR\x05label\"\xaf\x01\n" +
 	"\x0eProjectDetails\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x121\n" +
-	"\x06fields\x18\x03 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\"\x87\x01\n" +
+	"\x06fields\x18\x03 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\x12:\n" +
+	"\aearlier\x18\x04 \x03(\v2\x1a.acquired.v1.EarlierFieldsB\x04\x80\xa6&\x01R\aearlier\"a\n" +
+	"\rEarlierFields\x12\x1d\n" +
+	"\n" +
+	"last_month\x18\x01 \x01(\tR\tlastMonth\x121\n" +
+	"\x06fields\x18\x02 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\"\x87\x01\n" +
 	"\x0fPutFieldRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x18\n" +
@@ -456,24 +525,27 @@ func file_acquired_v1_project_field_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_project_field_proto_rawDescData
 }
 
-var file_acquired_v1_project_field_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_acquired_v1_project_field_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_acquired_v1_project_field_proto_goTypes = []any{
 	(*ProjectField)(nil),           // 0: acquired.v1.ProjectField
 	(*ProjectDetails)(nil),         // 1: acquired.v1.ProjectDetails
-	(*PutFieldRequest)(nil),        // 2: acquired.v1.PutFieldRequest
-	(*PutFieldResponse)(nil),       // 3: acquired.v1.PutFieldResponse
-	(*FieldsRequest)(nil),          // 4: acquired.v1.FieldsRequest
-	(*FieldsResponse)(nil),         // 5: acquired.v1.FieldsResponse
-	(*ProjectFieldDefinition)(nil), // 6: acquired.v1.ProjectFieldDefinition
+	(*EarlierFields)(nil),          // 2: acquired.v1.EarlierFields
+	(*PutFieldRequest)(nil),        // 3: acquired.v1.PutFieldRequest
+	(*PutFieldResponse)(nil),       // 4: acquired.v1.PutFieldResponse
+	(*FieldsRequest)(nil),          // 5: acquired.v1.FieldsRequest
+	(*FieldsResponse)(nil),         // 6: acquired.v1.FieldsResponse
+	(*ProjectFieldDefinition)(nil), // 7: acquired.v1.ProjectFieldDefinition
 }
 var file_acquired_v1_project_field_proto_depIdxs = []int32{
 	0, // 0: acquired.v1.ProjectDetails.fields:type_name -> acquired.v1.ProjectField
-	6, // 1: acquired.v1.FieldsResponse.fields:type_name -> acquired.v1.ProjectFieldDefinition
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	2, // 1: acquired.v1.ProjectDetails.earlier:type_name -> acquired.v1.EarlierFields
+	0, // 2: acquired.v1.EarlierFields.fields:type_name -> acquired.v1.ProjectField
+	7, // 3: acquired.v1.FieldsResponse.fields:type_name -> acquired.v1.ProjectFieldDefinition
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_project_field_proto_init() }
@@ -488,7 +560,7 @@ func file_acquired_v1_project_field_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_project_field_proto_rawDesc), len(file_acquired_v1_project_field_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

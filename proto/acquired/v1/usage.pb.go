@@ -1572,7 +1572,7 @@ type UsageRow struct {
 	Correction bool   `protobuf:"varint,13,opt,name=correction,proto3" json:"correction,omitempty"`
 	Day        string `protobuf:"bytes,14,opt,name=day,proto3" json:"day,omitempty"`
 	Period     string `protobuf:"bytes,15,opt,name=period,proto3" json:"period,omitempty"`
-	// Only from ByDepartment: the department that the projects have today.
+	// Only from ByDepartment: the department that the projects had at the end of the month.
 	Department string `protobuf:"bytes,16,opt,name=department,proto3" json:"department,omitempty"`
 	// Only with count: how many records the row's sums come from. Each run of a job is one record. It is
 	// 0 if the number is not known, as for records that expired before the upgrade to format 5.

@@ -762,7 +762,8 @@ type SetClassRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
 	// 1 to 64 bytes of A-Z, a-z, 0-9 and ._~:/@+-, such as "external". "standard" selects the ordinary
-	// prices, and empty the class of the project above.
+	// prices, and empty the class of the project above. A class without a price is refused if it differs
+	// from one with a price only in case or separators.
 	Class string `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
 	// When the class starts, which may be in the past. 0 is now or, for a project's first class, the start
 	// of the current month. Usage that was already counted keeps its class until it is reassigned.
@@ -827,6 +828,8 @@ type SetClassResponse struct {
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// The class applies to usage from this time on that has not been counted yet.
 	FromUnixNanos int64 `protobuf:"varint,2,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
+	// No plan has a price for the class, now or in an announced version, so it pays the ordinary prices.
+	Unpriced      bool `protobuf:"varint,3,opt,name=unpriced,proto3" json:"unpriced,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -875,9 +878,19 @@ func (x *SetClassResponse) GetFromUnixNanos() int64 {
 	return 0
 }
 
+func (x *SetClassResponse) GetUnpriced() bool {
+	if x != nil {
+		return x.Unpriced
+	}
+	return false
+}
+
 type ClassesRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Project       string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
+	// Instead of a project: returns only mismatches, of the projects that the caller may Read and the
+	// resources that the caller may View.
+	Mismatches    bool `protobuf:"varint,2,opt,name=mismatches,proto3" json:"mismatches,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -919,12 +932,21 @@ func (x *ClassesRequest) GetProject() string {
 	return ""
 }
 
+func (x *ClassesRequest) GetMismatches() bool {
+	if x != nil {
+		return x.Mismatches
+	}
+	return false
+}
+
 type ClassesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Those of the project, oldest first, and then those of each project above it.
 	Periods []*ClassPeriod `protobuf:"bytes,1,rep,name=periods,proto3" json:"periods,omitempty"`
 	// The class that applies to the project now.
-	Class         string `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
+	Class string `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
+	// The first 100, if the request asks for them.
+	Mismatches    []*ClassMismatch `protobuf:"bytes,3,rep,name=mismatches,proto3" json:"mismatches,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -973,6 +995,93 @@ func (x *ClassesResponse) GetClass() string {
 	return ""
 }
 
+func (x *ClassesResponse) GetMismatches() []*ClassMismatch {
+	if x != nil {
+		return x.Mismatches
+	}
+	return nil
+}
+
+// ClassMismatch is a project that pays a plan's ordinary prices, because the plan spells its class in
+// another way.
+type ClassMismatch struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
+	// The project's own class, now or in the future.
+	Class    string `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
+	Resource string `protobuf:"bytes,3,opt,name=resource,proto3" json:"resource,omitempty"`
+	Plan     string `protobuf:"bytes,4,opt,name=plan,proto3" json:"plan,omitempty"`
+	// The spelling in the plan's last version.
+	PricedClass   string `protobuf:"bytes,5,opt,name=priced_class,json=pricedClass,proto3" json:"priced_class,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassMismatch) Reset() {
+	*x = ClassMismatch{}
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassMismatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassMismatch) ProtoMessage() {}
+
+func (x *ClassMismatch) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassMismatch.ProtoReflect.Descriptor instead.
+func (*ClassMismatch) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ClassMismatch) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
+func (x *ClassMismatch) GetClass() string {
+	if x != nil {
+		return x.Class
+	}
+	return ""
+}
+
+func (x *ClassMismatch) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *ClassMismatch) GetPlan() string {
+	if x != nil {
+		return x.Plan
+	}
+	return ""
+}
+
+func (x *ClassMismatch) GetPricedClass() string {
+	if x != nil {
+		return x.PricedClass
+	}
+	return ""
+}
+
 type ClassPeriod struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Project       string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
@@ -986,7 +1095,7 @@ type ClassPeriod struct {
 
 func (x *ClassPeriod) Reset() {
 	*x = ClassPeriod{}
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[13]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -998,7 +1107,7 @@ func (x *ClassPeriod) String() string {
 func (*ClassPeriod) ProtoMessage() {}
 
 func (x *ClassPeriod) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[13]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1011,7 +1120,7 @@ func (x *ClassPeriod) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassPeriod.ProtoReflect.Descriptor instead.
 func (*ClassPeriod) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ClassPeriod) GetProject() string {
@@ -1066,7 +1175,7 @@ type RechargesRequest struct {
 
 func (x *RechargesRequest) Reset() {
 	*x = RechargesRequest{}
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[14]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1078,7 +1187,7 @@ func (x *RechargesRequest) String() string {
 func (*RechargesRequest) ProtoMessage() {}
 
 func (x *RechargesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[14]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1091,7 +1200,7 @@ func (x *RechargesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RechargesRequest.ProtoReflect.Descriptor instead.
 func (*RechargesRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RechargesRequest) GetProject() string {
@@ -1161,7 +1270,7 @@ type RechargesResponse struct {
 
 func (x *RechargesResponse) Reset() {
 	*x = RechargesResponse{}
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[15]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1173,7 +1282,7 @@ func (x *RechargesResponse) String() string {
 func (*RechargesResponse) ProtoMessage() {}
 
 func (x *RechargesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[15]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1186,7 +1295,7 @@ func (x *RechargesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RechargesResponse.ProtoReflect.Descriptor instead.
 func (*RechargesResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{15}
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RechargesResponse) GetMonth() string {
@@ -1266,7 +1375,7 @@ type Recharge struct {
 
 func (x *Recharge) Reset() {
 	*x = Recharge{}
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[16]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1278,7 +1387,7 @@ func (x *Recharge) String() string {
 func (*Recharge) ProtoMessage() {}
 
 func (x *Recharge) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[16]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1291,7 +1400,7 @@ func (x *Recharge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recharge.ProtoReflect.Descriptor instead.
 func (*Recharge) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{16}
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Recharge) GetAccount() string {
@@ -1429,7 +1538,7 @@ type UsageReceiptRequest struct {
 
 func (x *UsageReceiptRequest) Reset() {
 	*x = UsageReceiptRequest{}
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[17]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1550,7 @@ func (x *UsageReceiptRequest) String() string {
 func (*UsageReceiptRequest) ProtoMessage() {}
 
 func (x *UsageReceiptRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[17]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1563,7 @@ func (x *UsageReceiptRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageReceiptRequest.ProtoReflect.Descriptor instead.
 func (*UsageReceiptRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{17}
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UsageReceiptRequest) GetProject() string {
@@ -1496,7 +1605,7 @@ type UsageReceiptResponse struct {
 
 func (x *UsageReceiptResponse) Reset() {
 	*x = UsageReceiptResponse{}
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[18]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1508,7 +1617,7 @@ func (x *UsageReceiptResponse) String() string {
 func (*UsageReceiptResponse) ProtoMessage() {}
 
 func (x *UsageReceiptResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[18]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1521,7 +1630,7 @@ func (x *UsageReceiptResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageReceiptResponse.ProtoReflect.Descriptor instead.
 func (*UsageReceiptResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{18}
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UsageReceiptResponse) GetIndex() uint64 {
@@ -1550,7 +1659,7 @@ type DueChanges struct {
 
 func (x *DueChanges) Reset() {
 	*x = DueChanges{}
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[19]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1562,7 +1671,7 @@ func (x *DueChanges) String() string {
 func (*DueChanges) ProtoMessage() {}
 
 func (x *DueChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[19]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1575,7 +1684,7 @@ func (x *DueChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueChanges.ProtoReflect.Descriptor instead.
 func (*DueChanges) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{19}
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DueChanges) GetBills() []*DueChange {
@@ -1613,7 +1722,7 @@ type DueChange struct {
 
 func (x *DueChange) Reset() {
 	*x = DueChange{}
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[20]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1625,7 +1734,7 @@ func (x *DueChange) String() string {
 func (*DueChange) ProtoMessage() {}
 
 func (x *DueChange) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[20]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1638,7 +1747,7 @@ func (x *DueChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueChange.ProtoReflect.Descriptor instead.
 func (*DueChange) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{20}
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DueChange) GetProject() string {
@@ -1710,7 +1819,7 @@ type ExpectedSettlement struct {
 
 func (x *ExpectedSettlement) Reset() {
 	*x = ExpectedSettlement{}
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[21]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1722,7 +1831,7 @@ func (x *ExpectedSettlement) String() string {
 func (*ExpectedSettlement) ProtoMessage() {}
 
 func (x *ExpectedSettlement) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_funds_proto_msgTypes[21]
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1735,7 +1844,7 @@ func (x *ExpectedSettlement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedSettlement.ProtoReflect.Descriptor instead.
 func (*ExpectedSettlement) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{21}
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ExpectedSettlement) GetPostings() []*Recharge {
@@ -1831,15 +1940,28 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\x0fSetClassRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12(\n" +
-	"\x10start_unix_nanos\x18\x03 \x01(\x03R\x0estartUnixNanos\"P\n" +
+	"\x10start_unix_nanos\x18\x03 \x01(\x03R\x0estartUnixNanos\"r\n" +
 	"\x10SetClassResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12&\n" +
-	"\x0ffrom_unix_nanos\x18\x02 \x01(\x03R\rfromUnixNanos\"*\n" +
+	"\x0ffrom_unix_nanos\x18\x02 \x01(\x03R\rfromUnixNanos\x12 \n" +
+	"\bunpriced\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\bunpriced\"J\n" +
 	"\x0eClassesRequest\x12\x18\n" +
-	"\aproject\x18\x01 \x01(\tR\aproject\"[\n" +
+	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1e\n" +
+	"\n" +
+	"mismatches\x18\x02 \x01(\bR\n" +
+	"mismatches\"\x9d\x01\n" +
 	"\x0fClassesResponse\x122\n" +
 	"\aperiods\x18\x01 \x03(\v2\x18.acquired.v1.ClassPeriodR\aperiods\x12\x14\n" +
-	"\x05class\x18\x02 \x01(\tR\x05class\"\x8f\x01\n" +
+	"\x05class\x18\x02 \x01(\tR\x05class\x12@\n" +
+	"\n" +
+	"mismatches\x18\x03 \x03(\v2\x1a.acquired.v1.ClassMismatchB\x04\x80\xa6&\x01R\n" +
+	"mismatches\"\x92\x01\n" +
+	"\rClassMismatch\x12\x18\n" +
+	"\aproject\x18\x01 \x01(\tR\aproject\x12\x14\n" +
+	"\x05class\x18\x02 \x01(\tR\x05class\x12\x1a\n" +
+	"\bresource\x18\x03 \x01(\tR\bresource\x12\x12\n" +
+	"\x04plan\x18\x04 \x01(\tR\x04plan\x12!\n" +
+	"\fpriced_class\x18\x05 \x01(\tR\vpricedClass\"\x8f\x01\n" +
 	"\vClassPeriod\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12&\n" +
@@ -1926,7 +2048,7 @@ func file_acquired_v1_usage_funds_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_usage_funds_proto_rawDescData
 }
 
-var file_acquired_v1_usage_funds_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_acquired_v1_usage_funds_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_acquired_v1_usage_funds_proto_goTypes = []any{
 	(*CreditRequest)(nil),        // 0: acquired.v1.CreditRequest
 	(*CreditResponse)(nil),       // 1: acquired.v1.CreditResponse
@@ -1941,36 +2063,38 @@ var file_acquired_v1_usage_funds_proto_goTypes = []any{
 	(*SetClassResponse)(nil),     // 10: acquired.v1.SetClassResponse
 	(*ClassesRequest)(nil),       // 11: acquired.v1.ClassesRequest
 	(*ClassesResponse)(nil),      // 12: acquired.v1.ClassesResponse
-	(*ClassPeriod)(nil),          // 13: acquired.v1.ClassPeriod
-	(*RechargesRequest)(nil),     // 14: acquired.v1.RechargesRequest
-	(*RechargesResponse)(nil),    // 15: acquired.v1.RechargesResponse
-	(*Recharge)(nil),             // 16: acquired.v1.Recharge
-	(*UsageReceiptRequest)(nil),  // 17: acquired.v1.UsageReceiptRequest
-	(*UsageReceiptResponse)(nil), // 18: acquired.v1.UsageReceiptResponse
-	(*DueChanges)(nil),           // 19: acquired.v1.DueChanges
-	(*DueChange)(nil),            // 20: acquired.v1.DueChange
-	(*ExpectedSettlement)(nil),   // 21: acquired.v1.ExpectedSettlement
+	(*ClassMismatch)(nil),        // 13: acquired.v1.ClassMismatch
+	(*ClassPeriod)(nil),          // 14: acquired.v1.ClassPeriod
+	(*RechargesRequest)(nil),     // 15: acquired.v1.RechargesRequest
+	(*RechargesResponse)(nil),    // 16: acquired.v1.RechargesResponse
+	(*Recharge)(nil),             // 17: acquired.v1.Recharge
+	(*UsageReceiptRequest)(nil),  // 18: acquired.v1.UsageReceiptRequest
+	(*UsageReceiptResponse)(nil), // 19: acquired.v1.UsageReceiptResponse
+	(*DueChanges)(nil),           // 20: acquired.v1.DueChanges
+	(*DueChange)(nil),            // 21: acquired.v1.DueChange
+	(*ExpectedSettlement)(nil),   // 22: acquired.v1.ExpectedSettlement
 }
 var file_acquired_v1_usage_funds_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.CreditResponse.credits:type_name -> acquired.v1.Credited
-	16, // 1: acquired.v1.CreditResponse.postings:type_name -> acquired.v1.Recharge
-	19, // 2: acquired.v1.CreditResponse.due_changes:type_name -> acquired.v1.DueChanges
+	17, // 1: acquired.v1.CreditResponse.postings:type_name -> acquired.v1.Recharge
+	20, // 2: acquired.v1.CreditResponse.due_changes:type_name -> acquired.v1.DueChanges
 	5,  // 3: acquired.v1.PayDebtsResponse.debts:type_name -> acquired.v1.PaidDebt
-	16, // 4: acquired.v1.PayDebtsResponse.postings:type_name -> acquired.v1.Recharge
-	19, // 5: acquired.v1.PayDebtsResponse.due_changes:type_name -> acquired.v1.DueChanges
+	17, // 4: acquired.v1.PayDebtsResponse.postings:type_name -> acquired.v1.Recharge
+	20, // 5: acquired.v1.PayDebtsResponse.due_changes:type_name -> acquired.v1.DueChanges
 	8,  // 6: acquired.v1.ReassignResponse.changes:type_name -> acquired.v1.FundingChange
-	16, // 7: acquired.v1.ReassignResponse.postings:type_name -> acquired.v1.Recharge
-	19, // 8: acquired.v1.ReassignResponse.due_changes:type_name -> acquired.v1.DueChanges
-	13, // 9: acquired.v1.ClassesResponse.periods:type_name -> acquired.v1.ClassPeriod
-	16, // 10: acquired.v1.RechargesResponse.rows:type_name -> acquired.v1.Recharge
-	20, // 11: acquired.v1.DueChanges.bills:type_name -> acquired.v1.DueChange
-	21, // 12: acquired.v1.DueChange.next_settlement:type_name -> acquired.v1.ExpectedSettlement
-	16, // 13: acquired.v1.ExpectedSettlement.postings:type_name -> acquired.v1.Recharge
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	17, // 7: acquired.v1.ReassignResponse.postings:type_name -> acquired.v1.Recharge
+	20, // 8: acquired.v1.ReassignResponse.due_changes:type_name -> acquired.v1.DueChanges
+	14, // 9: acquired.v1.ClassesResponse.periods:type_name -> acquired.v1.ClassPeriod
+	13, // 10: acquired.v1.ClassesResponse.mismatches:type_name -> acquired.v1.ClassMismatch
+	17, // 11: acquired.v1.RechargesResponse.rows:type_name -> acquired.v1.Recharge
+	21, // 12: acquired.v1.DueChanges.bills:type_name -> acquired.v1.DueChange
+	22, // 13: acquired.v1.DueChange.next_settlement:type_name -> acquired.v1.ExpectedSettlement
+	17, // 14: acquired.v1.ExpectedSettlement.postings:type_name -> acquired.v1.Recharge
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_funds_proto_init() }
@@ -1985,7 +2109,7 @@ func file_acquired_v1_usage_funds_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_usage_funds_proto_rawDesc), len(file_acquired_v1_usage_funds_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

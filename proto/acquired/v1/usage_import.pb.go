@@ -31,8 +31,10 @@ type ImportLabel struct {
 	File string `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	// Counts a record whose id was voided, if its content differs. Requires Admin on the resource.
 	ReplaceVoided bool `protobuf:"varint,3,opt,name=replace_voided,json=replaceVoided,proto3" json:"replace_voided,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The cloud billing accounts that the records of this call come from: up to 100, of at most 255 bytes each.
+	BillingAccounts []string `protobuf:"bytes,4,rep,name=billing_accounts,json=billingAccounts,proto3" json:"billing_accounts,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ImportLabel) Reset() {
@@ -84,6 +86,13 @@ func (x *ImportLabel) GetReplaceVoided() bool {
 		return x.ReplaceVoided
 	}
 	return false
+}
+
+func (x *ImportLabel) GetBillingAccounts() []string {
+	if x != nil {
+		return x.BillingAccounts
+	}
+	return nil
 }
 
 type UsageImportsRequest struct {
@@ -228,9 +237,11 @@ type UsageImport struct {
 	// How many records it counted.
 	Counted uint64 `protobuf:"varint,5,opt,name=counted,proto3" json:"counted,omitempty"`
 	// "counted", "partly undone" or "undone".
-	State         string `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	State string `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`
+	// The first 100 billing accounts of its labels.
+	BillingAccounts []string `protobuf:"bytes,7,rep,name=billing_accounts,json=billingAccounts,proto3" json:"billing_accounts,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *UsageImport) Reset() {
@@ -303,6 +314,13 @@ func (x *UsageImport) GetState() string {
 		return x.State
 	}
 	return ""
+}
+
+func (x *UsageImport) GetBillingAccounts() []string {
+	if x != nil {
+		return x.BillingAccounts
+	}
+	return nil
 }
 
 type UndoImportRequest struct {
@@ -495,11 +513,12 @@ var File_acquired_v1_usage_import_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_import_proto_rawDesc = "" +
 	"\n" +
-	"\x1eacquired/v1/usage_import.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1dacquired/v1/usage_funds.proto\"\\\n" +
+	"\x1eacquired/v1/usage_import.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1dacquired/v1/usage_funds.proto\"\x8d\x01\n" +
 	"\vImportLabel\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12%\n" +
-	"\x0ereplace_voided\x18\x03 \x01(\bR\rreplaceVoided\"_\n" +
+	"\x0ereplace_voided\x18\x03 \x01(\bR\rreplaceVoided\x12/\n" +
+	"\x10billing_accounts\x18\x04 \x03(\tB\x04\x80\xa6&\x01R\x0fbillingAccounts\"_\n" +
 	"\x13UsageImportsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x16\n" +
@@ -508,14 +527,15 @@ const file_acquired_v1_usage_import_proto_rawDesc = "" +
 	"\aimports\x18\x01 \x03(\v2\x18.acquired.v1.UsageImportR\aimports\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12'\n" +
 	"\x0flabels_accepted\x18\x03 \x01(\bR\x0elabelsAccepted\x126\n" +
-	"\x14slurm_tasks_accepted\x18\x04 \x01(\bB\x04\x80\xa6&\x01R\x12slurmTasksAccepted\"\xa3\x01\n" +
+	"\x14slurm_tasks_accepted\x18\x04 \x01(\bB\x04\x80\xa6&\x01R\x12slurmTasksAccepted\"\xd4\x01\n" +
 	"\vUsageImport\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12,\n" +
 	"\x12started_unix_nanos\x18\x04 \x01(\x03R\x10startedUnixNanos\x12\x18\n" +
 	"\acounted\x18\x05 \x01(\x04R\acounted\x12\x14\n" +
-	"\x05state\x18\x06 \x01(\tR\x05state\"\x8e\x01\n" +
+	"\x05state\x18\x06 \x01(\tR\x05state\x12/\n" +
+	"\x10billing_accounts\x18\a \x03(\tB\x04\x80\xa6&\x01R\x0fbillingAccounts\"\x8e\x01\n" +
 	"\x11UndoImportRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +

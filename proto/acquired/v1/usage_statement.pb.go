@@ -138,7 +138,7 @@ type UsageStatementResponse struct {
 	// Where the next page begins; empty when there is none. A page may be empty.
 	Cursor string `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// The project and the subprojects on this page, if they have a department, an award number or other
-	// fields. The values are today's.
+	// fields.
 	Projects []*ProjectDetails `protobuf:"bytes,7,rep,name=projects,proto3" json:"projects,omitempty"`
 	// The request's from_postings was honoured. It is not while the cluster has no complete monthly files.
 	FromPostings  bool `protobuf:"varint,8,opt,name=from_postings,json=fromPostings,proto3" json:"from_postings,omitempty"`
