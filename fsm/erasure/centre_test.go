@@ -294,6 +294,9 @@ func (c *centre) joinProject(u *user) {
 func (c *centre) invite(u *user) {
 	thesis := "/project/" + c.newID()
 	fsmtest.Must(c.manager, project.Create, &pb.CreateProjectRequest{Path: thesis, Manager: "/user/pat", Title: "Thesis of " + u.name, Description: "Ask " + u.mention()})
+	for _, award := range []string{"Fellowship of " + u.name, "None"} { // the second turns the first into an earlier value
+		fsmtest.Must(c.manager, project.Change, &pb.ChangeProjectRequest{Path: thesis, Fields: []*pb.ProjectField{{Name: "award", Value: award}}})
+	}
 	fsmtest.Must(c.manager, project.AddMembers, &pb.AddMembersRequest{Project: thesis, Members: []*pb.NewMember{{Address: u.address}}})
 	fsmtest.Must(c.as(u), project.AddMembers, &pb.AddMembersRequest{Project: thesis, Members: []*pb.NewMember{{Address: "guest@example.net"}}})
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
@@ -24,6 +25,9 @@ func mayChange(r kv.Reader, req *pb.ChangeProjectRequest) ([]command.Need, error
 	changesDetails := req.Title != nil || req.Description != nil || len(req.Fields) > 0 || req.Manager != ""
 	if changesDetails && req.Archived != nil {
 		return nil, fault.Invalid.New("archiving or unarchiving %s cannot be combined with another change", req.Path)
+	}
+	if err := checkStart(req); err != nil {
+		return nil, err
 	}
 	if !changesDetails && req.Archived == nil {
 		return nil, fault.Invalid.New("nothing to change in %s: give a title, a description or a manager", req.Path)
@@ -59,7 +63,8 @@ func changeProject(tx *command.Tx, req *pb.ChangeProjectRequest) (*pb.ChangeProj
 	if req.Archived != nil {
 		return &pb.ChangeProjectResponse{Index: tx.Index}, setArchived(tx, p, *req.Archived)
 	}
-	if err := setValues(tx, p, req.Fields); err != nil {
+	isPastKept, err := changeValues(tx, p, req.Fields, req.StartUnixNanos)
+	if err != nil {
 		return nil, err
 	}
 	if req.Title != nil {
@@ -75,7 +80,7 @@ func changeProject(tx *command.Tx, req *pb.ChangeProjectRequest) (*pb.ChangeProj
 		}
 	}
 	projects.Put(tx.Tx, proj)
-	res := &pb.ChangeProjectResponse{Index: tx.Index}
+	res := &pb.ChangeProjectResponse{Index: tx.Index, PastKept: isPastKept}
 	if replaced != "" {
 		res.Effects = endingMembership(tx, replaced, p).endDependents(tx)
 	}
@@ -232,15 +237,19 @@ func takeFromAll(tx *command.Tx, role path.Path) error {
 }
 
 func noteChange(req *pb.ChangeProjectRequest) *command.Note {
+	values := describeValues(req.Fields)
+	if req.StartUnixNanos != 0 {
+		values += ", start " + calendar.Format(req.StartUnixNanos)
+	}
 	switch {
 	case req.GetArchived():
 		return newNote("archive project "+req.Path, req.Path)
 	case req.Archived != nil:
 		return newNote("unarchive project "+req.Path, req.Path)
 	case req.Manager == "":
-		return newNote("change project "+req.Path+describeValues(req.Fields), req.Path)
+		return newNote("change project "+req.Path+values, req.Path)
 	}
-	return newNote("make "+req.Manager+" the manager of "+req.Path+describeValues(req.Fields), req.Path, req.Manager)
+	return newNote("make "+req.Manager+" the manager of "+req.Path+values, req.Path, req.Manager)
 }
 
 func noteRemove(req *pb.RemoveProjectRequest) *command.Note {

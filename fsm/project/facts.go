@@ -103,8 +103,18 @@ var _ = facts.Watch(valueTable, func(r kv.Reader, row *fieldValues, s *facts.Set
 	set := definedFields(r)
 	o := s.Add(facts.WithID(row.nodeID), "fields", "")
 	for _, value := range row.values {
-		if i := slices.IndexFunc(set.all, func(def fieldDefinition) bool { return def.id == value.field }); i >= 0 {
-			o.Text(set.all[i].name, value.text)
+		if def := set.withID(value.field); def != nil {
+			o.Text(def.name, value.text)
+		}
+	}
+})
+
+var _ = facts.Watch(historyTable, func(r kv.Reader, history *fieldHistory, s *facts.Set) {
+	set := definedFields(r)
+	for _, value := range history.values {
+		if def := set.withID(value.field); def != nil {
+			name := def.name + " until " + calendar.Format(value.until)
+			s.Add(facts.WithID(history.nodeID), "earlier field", name).Text("value", value.text)
 		}
 	}
 })

@@ -72,6 +72,14 @@ func (s *fieldSet) indexOf(name string) int {
 	return slices.IndexFunc(s.all, func(def fieldDefinition) bool { return def.name == name })
 }
 
+// withID returns a field's definition, or nil if it was removed.
+func (s *fieldSet) withID(id uint64) *fieldDefinition {
+	if i := slices.IndexFunc(s.all, func(def fieldDefinition) bool { return def.id == id }); i >= 0 {
+		return &s.all[i]
+	}
+	return nil
+}
+
 func (s *fieldSet) errUnknown(name string) error {
 	var names []string
 	for _, def := range s.all {

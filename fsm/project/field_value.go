@@ -114,23 +114,36 @@ func (def *fieldDefinition) matchChoice(value string) (string, error) {
 	return "", fault.Invalid.New(`field %s cannot be %s: choose one of its %d values, such as %s (see "acquired project field list")`, def.name, fault.Quote(value), len(def.choices), fault.Quote(def.choices[0]))
 }
 
-// DepartmentOf returns the department of a project, or else that of its nearest ancestor that has one.
-func DepartmentOf(r kv.Reader, ref tree.Ref) string {
-	own, _ := valueTable.Get(r, nodeKey(ref.NodeID))
-	department := own.text(departmentField)
+// valuesIn returns a function that gives the project's own text of a field at the end of a month.
+func valuesIn(r kv.Reader, nodeID uint64, month int64) func(field uint64) string {
+	own, _ := valueTable.Get(r, nodeKey(nodeID))
+	if month == today {
+		return own.text
+	}
+	history, _ := historyTable.Get(r, nodeKey(nodeID))
+	return func(field uint64) string { return history.textIn(month, field, own.text(field)) }
+}
+
+// DepartmentIn returns the department of a project at the end of a month, or else that of its nearest ancestor that had
+// one.
+func DepartmentIn(r kv.Reader, ref tree.Ref, month int64) string {
+	department := valuesIn(r, ref.NodeID, month)(departmentField)
 	if department != "" || ref.Find(r) == nil || !tree.IsProject(ref.Path.Parent()) {
 		return department
 	}
-	return DepartmentOf(r, tree.RefTo(r, ref.Path.Parent()))
+	return DepartmentIn(r, tree.RefTo(r, ref.Path.Parent()), month)
 }
 
 // FieldsOf returns the fields of a project that have a value.
-func FieldsOf(r kv.Reader, ref tree.Ref) (filled []*pb.ProjectField) {
-	own, _ := valueTable.Get(r, nodeKey(ref.NodeID))
+func FieldsOf(r kv.Reader, ref tree.Ref) []*pb.ProjectField { return fieldsIn(r, ref, today) }
+
+// fieldsIn returns the fields of a project that had a value at the end of a month.
+func fieldsIn(r kv.Reader, ref tree.Ref, month int64) (filled []*pb.ProjectField) {
+	textOf := valuesIn(r, ref.NodeID, month)
 	for _, def := range definedFields(r).all {
-		text := own.text(def.id)
+		text := textOf(def.id)
 		if def.id == departmentField {
-			text = cmp.Or(text, DepartmentOf(r, ref))
+			text = cmp.Or(text, DepartmentIn(r, ref, month))
 		}
 		if text != "" {
 			filled = append(filled, &pb.ProjectField{Name: def.name, Label: def.label, Value: text})
@@ -139,10 +152,10 @@ func FieldsOf(r kv.Reader, ref tree.Ref) (filled []*pb.ProjectField) {
 	return filled
 }
 
-// DetailsOf describes a project for a statement. It returns nil if no field has a value.
-func DetailsOf(r kv.Reader, ref tree.Ref) *pb.ProjectDetails {
-	details := &pb.ProjectDetails{Project: string(ref.Path), Fields: FieldsOf(r, ref)}
-	if len(details.Fields) == 0 {
+// DetailsOf describes a project for a statement of the months from first to last. It returns nil if no field had a value.
+func DetailsOf(r kv.Reader, ref tree.Ref, first, last int64) *pb.ProjectDetails {
+	details := &pb.ProjectDetails{Project: string(ref.Path), Fields: fieldsIn(r, ref, last), Earlier: earlierFields(r, ref, first, last)}
+	if len(details.Fields) == 0 && len(details.Earlier) == 0 {
 		return nil
 	}
 	if p, ok := projects.Get(r, ref.Path); ok && ref.Find(r) != nil {
@@ -154,9 +167,10 @@ func DetailsOf(r kv.Reader, ref tree.Ref) *pb.ProjectDetails {
 // RetireFields must be called when a project is removed. If the project has usage on record (hasHistory), its
 // fields are kept, including an inherited department. Otherwise they are deleted.
 func RetireFields(tx *command.Tx, ref tree.Ref, hasHistory bool) {
+	retireHistory(tx, ref, hasHistory)
 	own, _ := valueTable.Get(tx, nodeKey(ref.NodeID))
 	own.nodeID = ref.NodeID
-	if department := DepartmentOf(tx, ref); department != own.text(departmentField) {
+	if department := DepartmentIn(tx, ref, today); department != own.text(departmentField) {
 		own.values = append([]fieldValue{{departmentField, department}}, own.values...)
 	}
 	if !hasHistory {

@@ -14,6 +14,7 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 	personal.Named("projects", archivals, payers),
 	personal.For(projects, personal.Rule[project]{Kind: "projects", Erase: eraseDescription}),
 	personal.For(valueTable, personal.Rule[fieldValues]{Kind: "projects", Erase: eraseFieldValues}),
+	personal.For(historyTable, personal.Rule[fieldHistory]{Kind: "projects", Erase: erasePastValues}),
 	personal.For(invitations, personal.Rule[invitation]{Kind: "invitations", Owns: isInvitee, Erase: eraseInvitation}),
 	personal.For(certificates, personal.Rule[Certificate]{
 		Kind: "project certificates", Export: exportCertificate, Erase: eraseCertificate,
@@ -34,6 +35,13 @@ func eraseDescription(_ *command.Tx, p *personal.Person, proj *project) (keep bo
 func eraseFieldValues(_ *command.Tx, p *personal.Person, row *fieldValues) (keep bool) {
 	for i := range row.values {
 		p.ScrubAll(personal.UnknownTime, &row.values[i].text)
+	}
+	return true
+}
+
+func erasePastValues(_ *command.Tx, p *personal.Person, history *fieldHistory) (keep bool) {
+	for i := range history.values {
+		p.ScrubAll(personal.UnknownTime, &history.values[i].text)
 	}
 	return true
 }

@@ -49,7 +49,7 @@ var projectActions = map[string]action{
 			{field: "description", label: "Description", optional: true, multiline: true},
 			{field: "manager", label: "New manager", help: "The current manager stays a member, but loses their open requests and self-granted subprojects.", kind: personKind, optional: true},
 		},
-		moreInputs: fieldInputs,
+		moreInputs: fieldInputsWithStart,
 		complete: func(v *visit, vs values, req proto.Message) error {
 			req.(*pb.ChangeProjectRequest).Fields = typedFields(v, vs)
 			return nil

@@ -327,6 +327,26 @@ func TestEditAnAccount(t *testing.T) {
 	})
 }
 
+func TestADepartmentCanBeCorrectedForEarlierMonths(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, admin := startFinance(t)
+		c.Clause("/project", "Write", "/role/admin")
+		admin.submit(admin.get("/do/create-project"), "project", "a", "manager", "manager", "field-department", "Phisics").says(t, "Created")
+		edit := func(typed ...string) page {
+			return admin.saveEdited(admin.get("/do/change-project?project=/project/a"), typed...)
+		}
+		earlier := time.Now().UTC().AddDate(0, 0, -40)
+		statement := "/statements/a?month=" + earlier.Format("2006-01")
+
+		edit("field-department", "Optics").says(t, "Department Optics")
+		admin.get(statement).says(t, "Department Phisics")
+		edit("start_unix_nanos", earlier.Format(time.DateOnly)).says(t, "applies only to fields")
+		edit("field-department", "Physics", "start_unix_nanos", earlier.Format(time.DateOnly)).says(t, "Department Physics")
+		admin.get(statement).says(t, "Department Physics")
+	})
+}
+
 func TestDepartmentsKeepOneSpelling(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -35,6 +35,16 @@ func fieldInputs(v *visit) (inputs []input, _ error) {
 	return inputs, err
 }
 
+// fieldInputsWithStart is fieldInputs for an existing project, whose earlier months can be corrected.
+func fieldInputsWithStart(v *visit) ([]input, error) {
+	inputs, err := fieldInputs(v)
+	start := input{
+		field: "start_unix_nanos", label: "Correct reports from", optional: true,
+		help: "The fields that you change, such as the department, apply from this month on. To correct earlier reports and statements too, give a day of their first month.",
+	}
+	return append(inputs, start), err
+}
+
 // offerChoices adds the choices to a control as options. It also adds the current value if that value is not among the
 // choices, so that saving the form does not clear it.
 func offerChoices(c *control, choices []string) {

@@ -182,7 +182,9 @@ func rareSettings(w *world) {
 	prepare(w, cluster, identity.PutRootKey, &statev1.PutRootKeyRequest{Id: "root"})
 	prepare(w, cluster, identity.PutSeed, &statev1.PutSeedRequest{Id: 7, Sealed: []byte{2}, RootKey: "root"})
 	prepare(w, operator, identity.CreateAccessKey, &pb.CreateAccessKeyRequest{Principal: "/user/rosa", ReadOnly: true, Under: []string{physics}})
-	prepare(w, operator, project.Change, &pb.ChangeProjectRequest{Path: physics, Fields: []*pb.ProjectField{{Name: "department", Value: "Physics"}}})
+	for _, department := range []string{"Physics", "Astronomy"} {
+		prepare(w, operator, project.Change, &pb.ChangeProjectRequest{Path: physics, Fields: []*pb.ProjectField{{Name: "department", Value: department}}})
+	}
 	prepare(w, operator, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: physics, Member: "/user/rosa", Amount: "5", Asset: "USD"})
 	prepare(w, operator, project.AddMember, &pb.AddMemberRequest{Project: physics, Principal: "/user/root", EndUnixNanos: w.now + calendar.Day})
 	w.wait("", 2*calendar.Day)

@@ -94,6 +94,10 @@ func (e *Explainer) changeProject(c *pb.ChangeProjectRequest) string {
 	if c.Manager != "" && c.Manager != now.Manager {
 		e.res.Changes = append(e.res.Changes, &pb.RequestedChange{What: "Manager", Before: e.Name(now.Manager), After: e.nameInRequest(c.Manager)})
 	}
+	if c.StartUnixNanos != 0 {
+		month, _ := calendar.Month(c.StartUnixNanos)
+		e.warn("reports and statements would show these fields for all months since " + calendar.Format(month)[:len("2006-01")])
+	}
 	if e.changeFields(now.Fields, c.Fields); len(e.res.Changes) == 0 {
 		return ""
 	}

@@ -27,9 +27,13 @@ func changeCommand(g *cli.Globals) *cobra.Command {
 				if err != nil {
 					return preview.Outcome{}, request.Explain(cli.HintVisible(err))
 				}
+				sentence := "Updated project " + cli.Printable(req.Path)
+				if answer.PastKept {
+					sentence += "\nEarlier months keep their old values. To correct them too, run this again with --start DATE."
+				}
 				return preview.Outcome{
 					Index: answer.Index, Data: cli.Answer{Message: answer.ProtoReflect()},
-					Sentence: "Updated project " + cli.Printable(req.Path), Warning: warnOfManagers(ctx, c, req, answer),
+					Sentence: sentence, Warning: warnOfManagers(ctx, c, req, answer),
 				}, nil
 			}}
 			if req.Manager == "" {

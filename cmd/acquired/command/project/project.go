@@ -82,18 +82,21 @@ var change = cli.Verb{
 	Use:      "change PATH",
 	Short:    "Change the manager, title, description, department or other fields of a project",
 	Everyday: true,
-	Long:     "change updates only the settings that you give. A new manager becomes a member, and the old one stays one,\nbut loses their open requests about the project and the subprojects that they gave themselves.\nTo let them keep a subproject, somebody else must first name them as its manager again.\nAn empty value clears a field: --department '', or --field NAME=.",
+	Long:     "change updates only the settings that you give. A new manager becomes a member, and the old one stays one,\nbut loses their open requests about the project and the subprojects that they gave themselves.\nTo let them keep a subproject, somebody else must first name them as its manager again.\nAn empty value clears a field: --department '', or --field NAME=.\n\nReports and statements show the fields of each month's end. A change applies from this month on, and a\nfield's first value also to earlier months. To correct earlier months, add --start.",
 	Example: `  acquired project change /project/physics --manager /user/bo
   acquired project change /project/physics --manager /user/bo --dry-run
   acquired project change /project/physics --title 'Physics of the sun'
-  acquired project change /project/physics --department Physics --award 'DFG 4711'`,
+  acquired project change /project/physics --department Physics --award 'DFG 4711'
+  acquired project change /project/physics --department Physics --start 2026-01-01`,
 	Flags: map[string]string{
+		"start":       "give the fields these values from this month on, which replaces their later values: " + cli.InstantForm,
 		"manager":     "the new manager",
 		"title":       "a title, at most 256 bytes",
 		"description": "a description, at most 4096 bytes",
 	},
 
-	ArgTypes: argtype.Args{argtype.Project},
+	ArgTypes:  argtype.Args{argtype.Project},
+	FlagTypes: argtype.Flags{"start": argtype.Time},
 }
 
 // warnOfManagers returns a warning if the new manager is disabled, or if the change also ended something that

@@ -15,8 +15,8 @@ func departmentsCommand(g *cli.Globals) *cobra.Command {
 		Short:    "Show the cost of usage by month, department and resource",
 		Everyday: true,
 		Long: `departments adds up the usage of the projects that you may Read, removed ones included. A project
-counts for the department that it has today. Prepaid storage counts as it is used. Unlike usage report, it
-also includes claims that were paid with claim place --pay, in the month of the payment.`,
+counts for the department that it had at the end of each month. Prepaid storage counts as it is used.
+Unlike usage report, it also includes claims that were paid with claim place --pay, in the month of the payment.`,
 		Example: "  acquired usage departments --month 2027-01 --to 2027-12 -o csv",
 		Shows:   "month department resource amount asset",
 		JSON:    rowFields,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -94,11 +95,21 @@ type shownStatement struct {
 
 func (s shownStatement) Rows() [][]string { return statement.Rows(s.statement) }
 
+func describeFields(fields []*pb.ProjectField) string {
+	if len(fields) == 0 {
+		return "no fields"
+	}
+	described := cli.Described(fields, func(f *pb.ProjectField) string { return f.Label + ": " + f.Value })
+	return cli.Printable(strings.Join(described, "; "))
+}
+
 func (s shownStatement) Table(w io.Writer) {
 	fmt.Fprintf(w, "Statement of %s for %s%s\n", s.statement.Project, statement.Months(s.statement), provisionalNote(s.statement.Provisional))
 	for _, details := range s.statement.Projects {
-		fields := cli.Described(details.Fields, func(f *pb.ProjectField) string { return f.Label + ": " + f.Value })
-		fmt.Fprintf(w, "%s (%s)\n", details.Project, cli.Printable(strings.Join(fields, "; ")))
+		fmt.Fprintf(w, "%s (%s)\n", details.Project, describeFields(details.Fields))
+		for _, earlier := range slices.Backward(details.Earlier) {
+			fmt.Fprintf(w, "%s until the end of %s (%s)\n", details.Project, earlier.LastMonth, describeFields(earlier.Fields))
+		}
 	}
 	if s.statement.Incomplete {
 		fmt.Fprintln(w, "Incomplete: projects that you may not Read are left out.")

@@ -198,8 +198,8 @@ type builder struct {
 	// day and period are the values of those columns for the usage that is added next.
 	day, period string
 	dayNames    map[int64]string
-	// departments caches each project's department. If it is not nil, the project column shows departments.
-	departments map[uint64]string
+	// departments caches each project's department by month. If it is not nil, the project column shows departments.
+	departments map[projectInstant]string
 }
 
 func newBuilder(v *command.ReadView, by []string) *builder {

@@ -48,7 +48,7 @@ func reportDepartments(v *command.ReadView, req *pb.UsageByDepartmentRequest) (*
 		return nil, err
 	}
 	d := &departmentReport{builder: newBuilder(v, []string{"month", "resource"}), from: from, until: until}
-	d.departments = make(map[uint64]string)
+	d.departments = make(map[projectInstant]string)
 	if err := d.addMonths(meter.Scope{}, from, until, false); err != nil {
 		return nil, err
 	}
@@ -63,11 +63,13 @@ func reportDepartments(v *command.ReadView, req *pb.UsageByDepartmentRequest) (*
 	return res, nil
 }
 
-func (b *builder) departmentOf(s *bill.Series) string {
-	name, ok := b.departments[s.Project]
+// departmentOf returns the department that the project of a series had at the end of a month.
+func (b *builder) departmentOf(s *bill.Series, month int64) string {
+	key := projectInstant{s.Project, month}
+	name, ok := b.departments[key]
 	if !ok {
-		name = project.DepartmentOf(b.v, tree.Ref{Path: s.ProjectPath, NodeID: s.Project})
-		b.departments[s.Project] = name
+		name = project.DepartmentIn(b.v, tree.Ref{Path: s.ProjectPath, NodeID: s.Project}, month)
+		b.departments[key] = name
 	}
 	return name
 }
@@ -85,7 +87,7 @@ func (d *departmentReport) addPaidClaims(history *acl.History) {
 			r := row{asset: e.Asset}
 			// The columns are the month, the project (here its department) and the resource.
 			r.values[0] = schema.MonthName(month)
-			r.values[2] = project.DepartmentOf(d.v, e.Project)
+			r.values[2] = project.DepartmentIn(d.v, e.Project, month)
 			r.values[3] = string(e.Resource)
 			sum := d.sumsOf(&r)
 			amount, _ := new(big.Rat).SetString(e.Amount.Format(ledger.ScaleOf(d.v, e.Asset)))

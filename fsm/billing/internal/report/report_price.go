@@ -47,7 +47,7 @@ func (b *builder) addQuantity(s *bill.Series, month int64, line bill.LineID, n *
 func (b *builder) rowOf(s *bill.Series, month int64, line bill.LineID, asset string) row {
 	r := row{asset: asset, correction: line.Late != 0}
 	if b.departments != nil {
-		r.values[projectColumn] = b.departmentOf(s)
+		r.values[projectColumn] = b.departmentOf(s, month)
 	}
 	for i, value := range [...]string{
 		dayColumn: b.day, string(s.ProjectPath), string(s.ResourcePath), s.Plan, s.Space, s.Consumer, s.Instance, line.Metric, b.period,

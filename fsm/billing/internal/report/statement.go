@@ -104,8 +104,9 @@ func statementOf(v *command.ReadView, req *pb.UsageStatementRequest) (*pb.UsageS
 		before := s.size()
 		s.addProject(projectRef)
 		if (projectRef.Path == top || s.size() > before) && s.history.Reads(projectRef) {
-			if details := project.DetailsOf(v, projectRef); details != nil {
+			if details := project.DetailsOf(v, projectRef, s.month, last); details != nil {
 				res.Projects = append(res.Projects, details)
+				projects += len(details.Earlier) // each takes as much space as a project
 			}
 		}
 		after = at

@@ -10,14 +10,14 @@ import (
 // Rows returns a header and the lines of each asset between its opening and closing balance. The
 // amounts from the opening balance on add up to the closing balance. A statement that leaves projects
 // out begins with a row of the kind "incomplete". Each field that one of its projects has, such as
-// the department, is another column at the end.
+// the department, is another column at the end. In a range of months, a line has the values of its period.
 func Rows(s *pb.UsageStatementResponse) [][]string {
 	rows := [][]string{{"month", "kind", "project", "resource", "plan", "period", "metric", "quantity", "unit", "price", "person", "day", "account", "reason", "amount", "asset", "class"}}
 	months, fields := Months(s), fieldColumnsOf(s)
 	rows[0] = append(rows[0], fields.headers()...)
 	row := func(l *pb.UsageStatementLine, asset string) []string {
 		cells := []string{months, l.Kind, l.Project, l.Resource, l.Plan, l.Period, l.Metric, l.Quantity, l.Unit, l.Price, l.Person, l.Day, l.Account, l.Reason, l.Amount, asset, l.Class}
-		return append(cells, fields.cells(l.Project)...)
+		return append(cells, fields.cells(l.Project, l.Period)...)
 	}
 	if s.Incomplete {
 		rows = append(rows, row(&pb.UsageStatementLine{Kind: "incomplete", Project: s.Project, Reason: "projects that you may not Read are left out"}, ""))

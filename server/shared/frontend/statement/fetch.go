@@ -116,6 +116,7 @@ func fetch(ctx context.Context, usage pb.UsageClient, project string, first, las
 // fetchByMonth adds up the statements of the months that have begun.
 func fetchByMonth(first, last time.Time, fetchMonth func(time.Time) (*pb.UsageStatementResponse, error)) (*pb.UsageStatementResponse, error) {
 	var sum merger
+	var fields fieldHistories
 	for month := first; !month.After(last); month = month.AddDate(0, 1, 0) {
 		one, err := fetchMonth(month)
 		if errors.Is(err, fault.Invalid) && month.After(first) {
@@ -131,9 +132,11 @@ func fetchByMonth(first, last time.Time, fetchMonth func(time.Time) (*pb.UsageSt
 		} else if month.After(first) {
 			dropOpeningBalances(one)
 		}
+		fields.add(one)
 		sum.add(one)
 	}
 	whole := sum.result()
+	whole.Projects = fields.details()
 	whole.LastMonth = last.Format(monthLayout)
 	return whole, nil
 }
