@@ -12,6 +12,10 @@ const (
 	MaxRecords = schema.MaxRecords
 	// MaxMeasures limits the measures of a record.
 	MaxMeasures = schema.MaxMeasures
+	// MaxLabel limits a label of a record, and the billing account of an import, in bytes.
+	MaxLabel = schema.MaxLabel
+	// MaxBillingAccounts limits the billing accounts of an import, and of each of its labels.
+	MaxBillingAccounts = schema.MaxBillingAccounts
 )
 
 // CheckReason refuses a reason for a refund that is empty, too long or has control characters.

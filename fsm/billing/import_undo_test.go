@@ -117,3 +117,32 @@ func TestAFailedRecordBelongsToItsLastSender(t *testing.T) {
 	wantText(t, "the first import", e.undo("a", 10), "0 0 0")
 	e.verify()
 }
+
+func TestAnImportKeepsItsBillingAccounts(t *testing.T) {
+	t.Parallel()
+	e := withSlurm(newEstate(t))
+	send := func(job int, accounts ...string) error {
+		label := &pb.ImportLabel{Name: "a", BillingAccounts: accounts}
+		_, err := fsmtest.Do(e.Operator, billing.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{e.run(job, "bo", physics, 1)}, Label: label})
+		return err
+	}
+	var many []string
+	for i := range billing.MaxBillingAccounts + 1 {
+		many = append(many, fmt.Sprint("b", i))
+	}
+	for _, accounts := range [][]string{many, {""}, {"two\nlines"}, {strings.Repeat("x", 256)}} {
+		if err := send(1, accounts...); fault.KindOf(err) != fault.Invalid {
+			t.Errorf("%.20q: got %v, want it to be invalid", accounts[0], err)
+		}
+	}
+	for job, accounts := range [][]string{many[:2], nil, many[1:]} {
+		if err := send(job+1, accounts...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	res, err := fsmtest.Ask(e.cloud, meter.Imports, &pb.UsageImportsRequest{Resource: hpc})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantText(t, "the accounts", fmt.Sprint(res.Imports[0].BillingAccounts), fmt.Sprint(many[:billing.MaxBillingAccounts]))
+}

@@ -41,6 +41,7 @@ func importCommand(g *cli.Globals) *cobra.Command {
 		Long: `import turns the jobs of an accounting file into usage records. The file may be compressed with gzip,
 and "-" is standard input. It is safe to import a file again: each job is counted once.
 A changed version of a file without ids is refused, because its changed rows would be charged twice.
+So is a FOCUS file that lacks rows which an earlier import of the same billing account has in its period.
 
 An account belongs to the project that "slurm accounts" lists for it. Any other belongs to the project of
 the same name ("physics.lab" is /project/physics/lab), or to the one that has it as its annotation

@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 // this file compares the new rows with the earlier imports of their period. The file is a changed version of an import if
 // it shares rows with it but lacks others, or if most rows that it lacks return with the same labels, times and quantities.
 // The imports of a growing file are one series: if the file shares rows with one, the quantities of the others may differ.
+// A FOCUS file is also a changed version of each import of its billing accounts whose rows it lacks: see import_accounts.go.
 
 // contentID matches the id that package accounting derives from a row's cells.
 var contentID = argtype.LazyRegexp(`^[0-9a-f]{32}-\d+$`)
@@ -84,8 +86,12 @@ type earlierRow struct {
 // comparison has what a file and the earlier imports say about the same period.
 type comparison struct {
 	source string
-	// first and last are when the file's first and last rows end.
+	// first and last are when the file's first and last rows end. For a cloud's bill, first is when the first row starts.
 	first, last int64
+	// bill is empty unless the file has billing accounts.
+	bill cloudBill
+	// imports has the resource's imports by name.
+	imports map[string]*pb.UsageImport
 	// earlier has the rows by id.
 	earlier map[string]*earlierRow
 	// hasNewRows is set if the file has a row that is not among the earlier ones. newAt and newWithCharge count such
@@ -101,7 +107,7 @@ type comparison struct {
 
 func newComparison() *comparison {
 	return &comparison{
-		first: math.MaxInt64, earlier: map[string]*earlierRow{},
+		first: math.MaxInt64, earlier: map[string]*earlierRow{}, bill: newCloudBill(), imports: map[string]*pb.UsageImport{},
 		newAt: map[slot]int{}, newWithCharge: map[charge]int{}, hasSubject: map[subject]bool{},
 	}
 }
@@ -109,29 +115,55 @@ func newComparison() *comparison {
 // refuseChangedVersion returns an error if the file would charge rows of an earlier import again.
 func (im *importer) refuseChangedVersion(ctx context.Context, c *client.Client, open func() io.Reader) error {
 	diff := newComparison()
-	im.forEachRow(open(), func(r *pb.UsageRecord) {
-		diff.source = r.Source
-		diff.first, diff.last = min(diff.first, r.EndUnixNanos), max(diff.last, r.EndUnixNanos)
-	})
+	im.forEachRow(open(), diff.addToPeriod)
 	if diff.source == "" {
 		return nil
 	}
 	if err := diff.readEarlierRows(ctx, c, im.resource); err != nil || len(diff.earlier) == 0 {
 		return err
 	}
-	im.forEachRow(open(), func(r *pb.UsageRecord) { diff.addRow(r, im.plans) })
-	if !diff.hasNewRows {
+	im.forEachRow(open(), func(l *accounting.Line) { diff.addRow(l.Record, im.plans) })
+	if !diff.hasNewRows && len(diff.bill.accounts) == 0 {
 		return nil
+	}
+	if err := diff.readImports(ctx, c, im.resource); err != nil {
+		return err
 	}
 	found := diff.findVersions()
 	if !found.wouldChargeTwice() {
 		return nil
 	}
-	return im.explainChangedVersion(ctx, c, diff, found)
+	return im.explainChangedVersion(diff, found)
 }
 
-// forEachRow passes on the records of a file that an import could count. It leaves all errors for the import to report.
-func (im *importer) forEachRow(in io.Reader, handle func(*pb.UsageRecord)) {
+// addToPeriod extends what the file covers by a row.
+func (diff *comparison) addToPeriod(l *accounting.Line) {
+	r := l.Record
+	diff.source = r.Source
+	diff.first, diff.last = min(diff.first, r.EndUnixNanos), max(diff.last, r.EndUnixNanos)
+	if l.BillingAccount != "" {
+		diff.first = min(diff.first, cmp.Or(r.StartUnixNanos, r.EndUnixNanos))
+		diff.bill.add(l)
+	}
+}
+
+func (diff *comparison) readImports(ctx context.Context, c *client.Client, resource string) error {
+	for page, err := range client.Pages(ctx, c.Usage.Imports, &pb.UsageImportsRequest{Resource: resource, Limit: 1000}) {
+		if errors.Is(err, fault.Denied) { // the caller may only try the file, with a dry run
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		for _, earlier := range page.Imports {
+			diff.imports[earlier.Name] = earlier
+		}
+	}
+	return nil
+}
+
+// forEachRow passes on the lines of a file that an import could count. It leaves all errors for the import to report.
+func (im *importer) forEachRow(in io.Reader, handle func(*accounting.Line)) {
 	quiet := im.Options
 	quiet.Warn = func(string) {}
 	_ = accounting.Read(in, quiet, func(l accounting.Line) error {
@@ -141,7 +173,7 @@ func (im *importer) forEachRow(in io.Reader, handle func(*pb.UsageRecord)) {
 		if projects := im.projects.find(&l); len(projects) == 1 {
 			l.Record.Project = projects[0]
 		}
-		handle(l.Record)
+		handle(&l)
 		return nil
 	})
 }
@@ -168,6 +200,9 @@ func (diff *comparison) readEarlierRows(ctx context.Context, c *client.Client, r
 			diff.newAt[at] = 0
 			diff.newWithCharge[row.charge] = 0
 			diff.hasSubject[at.subject()] = false
+			if len(diff.bill.accounts) > 0 && at.end < diff.bill.first {
+				diff.bill.hasStart[at.withoutEnd()] = false
+			}
 		}
 	}
 	return nil
@@ -187,6 +222,9 @@ func (diff *comparison) addRow(r *pb.UsageRecord, plans []*pb.UsagePlan) {
 	}
 	if _, isEarlier := diff.hasSubject[at.subject()]; isEarlier {
 		diff.hasSubject[at.subject()] = true
+	}
+	if _, isEarlier := diff.bill.hasStart[at.withoutEnd()]; isEarlier && at.end >= diff.bill.first {
+		diff.bill.hasStart[at.withoutEnd()] = true
 	}
 	if _, isEarlier := diff.newAt[at]; isEarlier {
 		diff.newAt[at]++
@@ -212,6 +250,8 @@ type overlap struct {
 	isRelated bool
 	// example is the latest missing row.
 	example slot
+	// account is a billing account that the import shares with the file, if the file lacks a row within its bill.
+	account string
 }
 
 func (o *overlap) isChangedVersion() bool {
@@ -248,6 +288,9 @@ func (diff *comparison) overlaps() []*overlap {
 		if row.end > o.example.end {
 			o.example = row.slot
 		}
+		if o.account == "" && diff.bill.covers(row.slot) {
+			o.account = diff.bill.sharedAccount(diff.imports[row.importName])
+		}
 	}
 	return slices.SortedFunc(maps.Values(byName), func(a, b *overlap) int { return strings.Compare(a.name, b.name) })
 }
@@ -271,7 +314,12 @@ func (diff *comparison) findVersions() *versions {
 	for _, o := range diff.overlaps() {
 		found.sharesRows = found.sharesRows || o.shared > 0
 		switch {
-		case o.isChangedVersion():
+		case !diff.hasNewRows:
+			// Nothing would be charged twice. But if the cloud has withdrawn a row, it would stay charged.
+			if o.account != "" && o.shared > 0 {
+				found.changed = append(found.changed, o)
+			}
+		case o.account != "", o.isChangedVersion():
 			found.changed = append(found.changed, o)
 		case o.shared > 0: // the file continues it
 		case 2*o.revised > o.missing:

@@ -1,15 +1,12 @@
 package usage
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/importer/accounting"
-	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
@@ -20,21 +17,11 @@ import (
 type versionAdvice struct {
 	*versions
 	diff *comparison
-	// imports has the resource's imports by name.
-	imports map[string]*pb.UsageImport
 }
 
 // explainChangedVersion returns the refusal.
-func (im *importer) explainChangedVersion(ctx context.Context, c *client.Client, diff *comparison, found *versions) error {
-	advice := &versionAdvice{versions: found, diff: diff, imports: make(map[string]*pb.UsageImport)}
-	for page, err := range client.Pages(ctx, c.Usage.Imports, &pb.UsageImportsRequest{Resource: im.resource, Limit: 1000}) {
-		if err != nil {
-			return err
-		}
-		for _, earlier := range page.Imports {
-			advice.imports[earlier.Name] = earlier
-		}
-	}
+func (im *importer) explainChangedVersion(diff *comparison, found *versions) error {
+	advice := &versionAdvice{versions: found, diff: diff}
 	replaced, doubtful := slices.Concat(found.changed, found.revised), []*overlap(nil)
 	if len(found.changed) > 0 && (found.hasOtherSeries || !advice.coversAll(replaced)) {
 		replaced, doubtful = found.changed, found.revised
@@ -42,6 +29,10 @@ func (im *importer) explainChangedVersion(ctx context.Context, c *client.Client,
 	example := replaced[0].example
 	refusal := fault.Conflict.New("nothing was imported: the file looks like a changed version of the import %s, and would charge changed rows twice, such as that of %s at %s",
 		advice.describe(replaced), example.project, cli.FormatTime(example.end))
+	if account := replaced[0].account; account != "" {
+		refusal = fault.Conflict.New("nothing was imported: the file looks like a changed version of the import %s, which has rows of the same billing account, %s, that the file lacks, such as that of %s at %s",
+			advice.describe(replaced), cli.Printable(account), example.project, cli.FormatTime(example.end))
+	}
 
 	var steps []string
 	if advice.coversAll(replaced) {
@@ -56,6 +47,9 @@ func (im *importer) explainChangedVersion(ctx context.Context, c *client.Client,
 		steps = append(steps, "also undo "+advice.describe(doubtful)+" if this file replaces those rows too")
 	}
 	ifSeparate := "if it is other usage, add --separate"
+	if replaced[0].account != "" {
+		ifSeparate = "if it is another part of the same bill, add --separate"
+	}
 	if im.Format == "table" && im.Fields["instance"] == "" && !found.sharesRows {
 		ifSeparate += ", or --map instance=COLUMN if a column names the instrument"
 	}
@@ -66,7 +60,7 @@ func (im *importer) explainChangedVersion(ctx context.Context, c *client.Client,
 func (a *versionAdvice) coversAll(overlaps []*overlap) bool {
 	needed := make(map[slot]int)
 	for _, o := range overlaps {
-		earlier := a.imports[o.name]
+		earlier := a.diff.imports[o.name]
 		if earlier == nil || uint64(o.shared+o.missing) < earlier.Counted || !a.isSameUsage(o) {
 			return false
 		}
@@ -92,7 +86,7 @@ func (a *versionAdvice) isSameUsage(o *overlap) bool {
 // describe names imports so that a person can recognize them.
 func (a *versionAdvice) describe(overlaps []*overlap) string {
 	described := cli.Described(overlaps, func(o *overlap) string {
-		earlier := a.imports[o.name]
+		earlier := a.diff.imports[o.name]
 		if earlier == nil {
 			return o.name
 		}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -45,6 +46,8 @@ type importer struct {
 	// unsent holds the records of a dry run, for the preview of its charges. It stops growing at maxRecords+1, which
 	// is enough to tell that they do not fit into one call.
 	unsent []*pb.UsageRecord
+	// keepsNoAccounts is set once the cluster has refused a label with billing accounts.
+	keepsNoAccounts atomic.Bool
 
 	mu      sync.Mutex // guards the rest
 	notes   io.Writer
@@ -234,7 +237,7 @@ func (im *importer) complete(l *accounting.Line) error {
 }
 
 func (im *importer) sendBatch(ctx context.Context, c *client.Client, batch []accounting.Line) error {
-	res, err := im.send(ctx, c, cli.Described(batch, func(l accounting.Line) *pb.UsageRecord { return l.Record }))
+	res, err := im.sendLines(ctx, c, batch)
 	if half := len(batch) / 2; half > 0 && isTooMuchWork(err) {
 		if err := im.sendBatch(ctx, c, batch[:half]); err != nil {
 			return err

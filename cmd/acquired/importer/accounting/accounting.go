@@ -70,7 +70,11 @@ type Line struct {
 	Inexact string
 	// SlurmTask is for the field of that name in Record, if the cluster accepts it.
 	SlurmTask string
-	Err       error
+	// BillingAccount is the account at the cloud provider that a FOCUS row belongs to, or "".
+	BillingAccount string
+	// IsCorrection is set for a FOCUS row that adds to or subtracts from a bill that was already sent.
+	IsCorrection bool
+	Err          error
 	// understood is set if the row was split into its cells successfully, and Err is about their values.
 	understood bool
 	// byContent says that the id is a hash of the row, which identical rows share.

@@ -92,6 +92,7 @@ func presetFor(o Options) (p preset, err error) {
 		// Report the cost in millionths, because FOCUS costs have more decimals than a measure may have. In FOCUS,
 		// the end of a period is exclusive.
 		m.measures, m.endExclusive = map[string]string{"cost_micros": "billedcost*1000000"}, true
+		p.convert = m.convertFOCUS
 		var currency string
 		m.check = func(r row) error {
 			if currency = cmp.Or(currency, r.get("billingcurrency")); currency != r.get("billingcurrency") {
@@ -118,6 +119,15 @@ func presetFor(o Options) (p preset, err error) {
 	p.delimiter = cmp.Or(o.Delimiter, p.delimiter)
 	p.required, err = m.compile()
 	return p, err
+}
+
+func (m *mapping) convertFOCUS(r row) Line {
+	l := m.convert(r)
+	if account := r.get("billingaccountid"); !isNull(account) {
+		l.BillingAccount = account
+	}
+	l.IsCorrection = strings.EqualFold(r.get("chargeclass"), "correction")
+	return l
 }
 
 // factorsOf returns the columns and numbers in the formulas of measures, in lower case.

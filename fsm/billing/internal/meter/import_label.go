@@ -2,6 +2,7 @@ package meter
 
 import (
 	"cmp"
+	"slices"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/acl/past"
@@ -34,11 +35,28 @@ type labelledImport struct {
 	counted, undone uint64
 	// closed says that undoing it has begun.
 	closed bool
+	// billingAccounts are the accounts at a cloud provider that its records come from. The importer uses them to recognize
+	// a revised bill.
+	billingAccounts []string
 }
 
 func (imp *labelledImport) fields(f kv.Fields) kv.Fields {
 	f = f.With(imp.id.Fields).Uint(&imp.key.resource).Text(&imp.key.name, &imp.file).With(imp.by.Fields)
-	return f.Int(&imp.started).Uint(&imp.counted, &imp.undone).Bool(&imp.closed)
+	f = f.Int(&imp.started).Uint(&imp.counted, &imp.undone).Bool(&imp.closed)
+	if f.End(len(imp.billingAccounts) == 0) {
+		return f
+	}
+	return kv.List(f, &imp.billingAccounts, schema.MaxBillingAccounts, func(account *string, f kv.Fields) kv.Fields { return f.Text(account) })
+}
+
+// addBillingAccounts adds the accounts that are new, up to the limit.
+func (imp *labelledImport) addBillingAccounts(accounts []string) {
+	imp.billingAccounts = slices.Clone(imp.billingAccounts) // readers share the stored slice
+	for _, account := range accounts {
+		if len(imp.billingAccounts) < schema.MaxBillingAccounts && !slices.Contains(imp.billingAccounts, account) {
+			imp.billingAccounts = append(imp.billingAccounts, account)
+		}
+	}
 }
 
 type importKey struct {
@@ -81,6 +99,14 @@ func checkImportLabel(label *pb.ImportLabel, records []*pb.UsageRecord) ([]comma
 	needs, err := schema.NeedAdmin(records[0].GetResource())
 	if err = cmp.Or(err, schema.CheckName("import", label.Name), schema.CheckLabel("file", label.File, 0)); err != nil {
 		return nil, err
+	}
+	if len(label.BillingAccounts) > schema.MaxBillingAccounts {
+		return nil, fault.Invalid.New("too many billing accounts in the import's label: %d given, and the limit is %d", len(label.BillingAccounts), schema.MaxBillingAccounts)
+	}
+	for _, account := range label.BillingAccounts {
+		if err := schema.CheckLabel("billing account", account, 1); err != nil {
+			return nil, err
+		}
 	}
 	for _, r := range records {
 		if r.GetResource() != records[0].Resource {
@@ -127,6 +153,7 @@ func (batch *Batch) submitLabelled(label *pb.ImportLabel, records []*pb.UsageRec
 		stored = stored || result.State == outcomeCounted || result.State == outcomeFailed
 	}
 	if stored {
+		imp.addBillingAccounts(label.BillingAccounts)
 		imports.Put(batch.tx.Tx, imp)
 	}
 	if stored && !exists {
@@ -228,6 +255,7 @@ func listImports(v *command.ReadView, req *pb.UsageImportsRequest) (*pb.UsageImp
 			StartedUnixNanos: imp.started,
 			Counted:          imp.counted,
 			State:            outcomeCounted,
+			BillingAccounts:  slices.Clone(imp.billingAccounts),
 		}
 		if imp.closed {
 			shown.State = "undone"

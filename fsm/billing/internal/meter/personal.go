@@ -3,6 +3,7 @@ package meter
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"acquired/fsm/acl/past"
 	"acquired/fsm/billing/internal/bill"
@@ -105,10 +106,16 @@ func eraseSources(_ *command.Tx, p *personal.Person, row *resourceSources) bool 
 
 func exportImport(_ kv.Reader, _ *personal.Person, imp *labelledImport, out *personal.Record) {
 	out.Text("name", imp.key.name).Text("file", imp.file).Time("started", imp.started)
+	if len(imp.billingAccounts) > 0 {
+		out.Text("billing_accounts", strings.Join(imp.billingAccounts, ", "))
+	}
 }
 
 func eraseImport(_ *command.Tx, p *personal.Person, imp *labelledImport) bool {
 	imp.file = p.ScrubReason(imp.file)
 	imp.key.name = p.ScrubReason(imp.key.name)
+	for i, account := range imp.billingAccounts {
+		imp.billingAccounts[i] = p.ScrubReason(account)
+	}
 	return true
 }

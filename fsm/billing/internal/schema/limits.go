@@ -22,6 +22,8 @@ const (
 	// MaxFailed limits the stored failed records of a resource before format 5, and MaxAllFailed those of all resources.
 	MaxFailed    = 100_000
 	MaxAllFailed = 1_000_000
+	// MaxBillingAccounts limits the billing accounts of an import, and of each of its labels.
+	MaxBillingAccounts = 100
 	// MaxName limits the length of the name of a plan, a metric or a measure, in bytes.
 	MaxName = 64
 )
