@@ -29,11 +29,19 @@ const classPath = "/members/add"
 // maxClassBytes fits a course list with many columns.
 const maxClassBytes = 2 << 20
 
+// maxIgnoreBytes limits the headings to ignore, each of which is compared with every heading of the list.
+const maxIgnoreBytes = 256
+
 // classPage is the form, and the list as it was understood.
 type classPage struct {
-	Project          *pb.ProjectDescription
-	Text, End, Once  string
-	Encoding         string
+	Project         *pb.ProjectDescription
+	Text, End, Once string
+	Encoding        string
+	// Ignore has the headings that the user wants to ignore, separated by commas. The form asks for them once a column
+	// has been refused. Ignored has the other columns that were not read.
+	Ignore           string
+	AsksToIgnore     bool
+	Ignored          []string
 	Refused          fieldRefusal
 	HeaderLine       int
 	TotalsLine       int
@@ -109,6 +117,7 @@ func resumeClass(v *visit, draft url.Values) error {
 		return err
 	}
 	page.Text, page.End, page.Encoding = draft.Get("people"), draft.Get("end"), draft.Get("encoding")
+	page.Ignore = draft.Get("ignore")
 	page.Refused = fieldRefusal{message: draftNotice}
 	return page.show(v, http.StatusOK)
 }
@@ -168,7 +177,14 @@ func (p *classPage) parseList(v *visit) (person.List, error) {
 	if err != nil {
 		return person.List{}, aboutInput(err, "people")
 	}
-	people, err := person.ParseList(string(decoded))
+	format := person.ListFormat{Columns: make(map[string]string)}
+	for heading := range strings.SplitSeq(p.Ignore, ",") {
+		format.Columns[heading] = "-"
+	}
+	people, err := format.Parse(string(decoded))
+	if refusal, ok := errors.AsType[*fault.Fault](err); ok {
+		p.AsksToIgnore = refusal.Details[person.HeadingDetail] != ""
+	}
 	if err != nil {
 		return person.List{}, aboutInput(err, "people")
 	}
@@ -178,6 +194,10 @@ func (p *classPage) parseList(v *visit) (person.List, error) {
 // read looks up the people of the submitted form.
 func (p *classPage) read(v *visit) error {
 	p.Text, p.End, p.Encoding = v.PostFormValue("people"), v.PostFormValue("end"), v.PostFormValue("encoding")
+	p.Ignore = v.PostFormValue("ignore")
+	if len(p.Ignore) > maxIgnoreBytes {
+		return fault.Invalid.New("the columns to ignore have %d bytes, and the limit is %d", len(p.Ignore), maxIgnoreBytes)
+	}
 	people, err := p.parseList(v)
 	if err != nil {
 		return err
@@ -211,7 +231,7 @@ func (p *classPage) read(v *visit) error {
 		}
 	}
 	p.HeaderLine, p.Members = people.HeaderLine, person.NewMembers(people.Entries, matches, end)
-	p.Dropped, p.TotalsLine = people.Dropped, people.TotalsLine
+	p.Dropped, p.TotalsLine, p.Ignored = people.Dropped, people.TotalsLine, people.Ignored
 	p.Shown = digestOfMembers(p.Members, len(p.Unresolved))
 	return nil
 }

@@ -165,3 +165,19 @@ func (b *browser) uploadClassIn(encoding, content string) page {
 	check(b.t)(nil, upload.Close())
 	return b.read(b.Post(console+"/members/add", upload.FormDataContentType(), &body))
 }
+
+func TestAClassListsOtherColumnsAreNamedOrRefused(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		manager := logIn(t, startUniversity(t), "/user/manager")
+		const list = "Login,Credits,Valid until,Active\nother,5,2099-01-31,No\n"
+		send := func(ignore string) page {
+			return manager.post("/members/add", "project", "/project/p", "people", list, "ignore", ignore)
+		}
+		manager.uploadClass(list).want(t, 400, "looks like the end of a membership", "Columns to ignore")
+		send("valid until").want(t, 400, "looks like a status", `value="valid until"`)
+		checked := send("valid until, Active")
+		checked.says(t, "Found 1", "These columns are ignored: Credits")
+		manager.submit(checked).says(t, "Members added: 1")
+	})
+}

@@ -50,7 +50,9 @@ it lists the candidates and adds nobody.
 
 --file has one person on each line, or is a CSV file with a column headed login, email or name, and
 optionally one headed "last day". A list can extend an existing membership, but never shortens it.
-Rows with a status such as dropped or withdrawn are left out, and an unknown status is refused.`,
+Rows with a status such as dropped or withdrawn are left out, and an unknown status is refused.
+Other columns are ignored and listed. One that looks like a status or an end is refused, until --column
+says what it means: end, status, dropped, still-enrolled, or - to ignore it.`,
 		Example: `  acquired project member add /project/physics bo
   acquired project member add /project/course --file class.csv --end 2027-07-31 --invite`,
 		Args: cli.Arguments(1, 1+person.MaxList, "PROJECT, and people or --file"),
@@ -99,6 +101,9 @@ func (a *adding) read(cmd *cobra.Command, args []string) error {
 	if list.HeaderLine > 1 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s: the header is on line %d, and the lines above it were not read\n", a.file, list.HeaderLine)
 	}
+	if len(list.Ignored) > 0 {
+		cli.Warn(cmd, fmt.Sprintf("%s: these columns are ignored: %s", a.file, cli.Printable(strings.Join(list.Ignored, ", "))))
+	}
 	for _, e := range list.Dropped {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s:%d: left out %s, who is marked as dropped or inactive\n", a.file, e.Line, cli.Printable(e.Name))
 	}
@@ -113,11 +118,18 @@ func (a *adding) read(cmd *cobra.Command, args []string) error {
 func (a *adding) explainRefusal(err error) error {
 	refusal := cli.Usage("%s: %v", a.file, err)
 	f, ok := errors.AsType[*fault.Fault](err)
+	if !ok {
+		return refusal
+	}
+	heading := sheet.Normalize(f.Details[person.HeadingDetail])
 	switch {
-	case ok && f.Details[person.HeadingDetail] != "":
-		heading := sheet.Normalize(f.Details[person.HeadingDetail])
+	case f.Details[person.KindDetail] == "end":
+		return cli.WithHint(refusal, "use it with --column %s=end, or ignore it with --column %[1]s=-", heading)
+	case f.Details[person.KindDetail] == "status":
+		return cli.WithHint(refusal, "use it with --column %s=status, =still-enrolled or =dropped, or ignore it with --column %[1]s=-", heading)
+	case heading != "":
 		return cli.WithHint(refusal, "if that column does not say who has left, ignore it with --column %s=-", heading)
-	case ok && f.Details[person.DateDetail] != "":
+	case f.Details[person.DateDetail] != "":
 		return cli.WithHint(refusal, "if all dates have the same order, give --date-order dmy or mdy")
 	}
 	return refusal

@@ -46,6 +46,8 @@ type List struct {
 	HeaderLine int
 	// Dropped are left out of Entries, because their rows have a status such as "dropped" or "withdrawn".
 	Dropped []Entry
+	// Ignored has the headings of the columns that were not read, apart from those that the format ignores.
+	Ignored []string
 	// TotalsLine is the line number of a final row of totals, or 0. If the row's label could also be a person's
 	// name, the row stays in Entries until Match has looked the name up.
 	TotalsLine int
@@ -55,15 +57,12 @@ type List struct {
 type ListFormat struct {
 	// DateOrder is "dmy" or "mdy", for a date such as 01/02/2027.
 	DateOrder string
-	// Columns maps headings to "login", "email", "name", "end" or "status", or to "-" to ignore them.
+	// Columns maps headings to "login", "email", "name", "end", "status", "dropped" or "still enrolled", or to "-" to ignore them.
 	Columns map[string]string
 }
 
-// ParseList reads a table whose header names a column of logins, e-mail addresses or names. Without a
+// Parse reads a table whose header names a column of logins, e-mail addresses or names. Without a
 // header, it reads people separated by lines, commas or semicolons.
-func ParseList(text string) (List, error) { return ListFormat{}.Parse(text) }
-
-// Parse is ParseList with a format.
 func (f ListFormat) Parse(text string) (list List, err error) {
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u00a0", " ", "\ufeff", "", "\u200b", "").Replace(text)
 	table, err := sheet.Format{Columns: columns, Renamed: f.Columns, IsHeader: isHeader, MaxRows: maxRows}.Read(text)

@@ -1,6 +1,7 @@
 package person_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,7 +61,7 @@ func TestParseList(t *testing.T) {
 		"login,name\nada,\"Ada\nbo,Bo\n": "error: not valid CSV",
 		strings.Repeat("a\n", 2001):      "error: 2001 people",
 	} {
-		list, err := person.ParseList(text)
+		list, err := person.ListFormat{}.Parse(text)
 		var got []string
 		for _, e := range list.Entries {
 			if e.End != 0 {
@@ -84,11 +85,11 @@ func TestLongListsAreNotReadToTheEnd(t *testing.T) {
 		"pasted lines":  strings.Repeat("ada\n", 20_000),
 		"a pasted line": strings.Repeat("ada@example.org ", 20_000),
 	} {
-		if _, err := person.ParseList(text); err == nil || !strings.Contains(err.Error(), "more than 10000 entries") {
+		if _, err := (person.ListFormat{}).Parse(text); err == nil || !strings.Contains(err.Error(), "more than 10000 entries") {
 			t.Errorf("%s: got %v, want a refusal of its length", name, err)
 		}
 	}
-	list, err := person.ParseList("login,status\n" + strings.Repeat("ada,enrolled\nbo,dropped\n", 2000))
+	list, err := person.ListFormat{}.Parse("login,status\n" + strings.Repeat("ada,enrolled\nbo,dropped\n", 2000))
 	if err != nil || len(list.Entries) != 2000 {
 		t.Errorf("a full list with as many dropped people: got %d people and %v, want 2000", len(list.Entries), err)
 	}
@@ -99,5 +100,62 @@ func TestAColumnOfUnknownStatusesCanBeIgnored(t *testing.T) {
 	list, err := format.Parse("Login;Status\nada;angemeldet\nbo;zugelassen\n")
 	if err != nil || len(list.Entries) != 2 {
 		t.Errorf("got %v and %v, want two people", list.Entries, err)
+	}
+}
+
+func TestColumnsThatAreNotRead(t *testing.T) {
+	t.Parallel()
+	const isEnd, isStatus = "looks like the end of a membership", "looks like a status"
+	for _, test := range []struct{ heading, cell, refusal string }{
+		{"Valid until", "2027-01-31", isEnd},
+		{"valid_to", "31.01.2027", isEnd},
+		{"accountExpires", "46418", isEnd},
+		{"Access end date", "1/31/2027", isEnd},
+		{"To", "2027-01-31", isEnd},
+		{"Active", "No", isStatus},
+		{"isActive", "0", isStatus},
+		{"Account disabled?", "TRUE", isStatus},
+		{"Course status", "Left", isStatus},
+		{"Standing", "Withdrawn", isStatus},
+
+		{"Valid until", "", ""},
+		{"Valid from", "2026-09-01", ""},
+		{"Last active", "2026-09-01", ""},
+		{"Enrolled on", "2026-09-01", ""},
+		{"Gender", "f", ""},
+		{"Weekend group", "2", ""},
+		{"Front end", "Vue", ""},
+		{"Tutor", "Dropkin", ""},
+		{"State", "TX", ""},
+	} {
+		text := "Login," + test.heading + "\nada,\nbo," + test.cell
+		list, err := person.ListFormat{}.Parse(text)
+		if test.refusal == "" && (err != nil || len(list.Entries) != 2 || !slices.Equal(list.Ignored, []string{test.heading})) {
+			t.Errorf("%q: got %+v and %v, want two people and an ignored column", text, list, err)
+		}
+		if test.refusal != "" && (err == nil || !strings.Contains(err.Error(), test.refusal)) {
+			t.Errorf("%q: got %+v and %v, want a refusal with %q", text, list, err, test.refusal)
+		}
+		list, err = person.ListFormat{Columns: map[string]string{test.heading: "-"}}.Parse(text)
+		if err != nil || len(list.Entries) != 2 || len(list.Ignored) > 0 {
+			t.Errorf("%q without the column: got %+v and %v, want only two people", text, list, err)
+		}
+	}
+}
+
+func TestARefusedColumnCanBeRead(t *testing.T) {
+	t.Parallel()
+	format := person.ListFormat{Columns: map[string]string{"validuntil": "end", "active": "still-enrolled"}}
+	const text = "Login,Valid until,Active\nada,2027-01-31,Yes\nbo,2027-01-31,No\n"
+	list, err := format.Parse(text)
+	if err != nil || len(list.Entries) != 1 || list.Entries[0].End == 0 || len(list.Dropped) != 1 {
+		t.Errorf("got %+v and %v, want ada with an end, and bo left out", list, err)
+	}
+	if list, err := format.Parse(text + "cy,2027-01-31,\n"); err == nil {
+		t.Errorf("got %+v, want a refusal of the empty cell", list)
+	}
+	format.Columns["active"] = "stil-enrolled"
+	if list, err := format.Parse(text); err == nil {
+		t.Errorf("got %+v, want a mistyped meaning not to ignore the column", list)
 	}
 }

@@ -24,7 +24,7 @@ var (
 	noMarks  = strings.Fields("no n false 0 na null notdropped notwithdrawn")
 )
 
-// HeadingDetail is the detail of a refusal that has the heading of a column with an unknown status.
+// HeadingDetail is the detail of a refusal that has the heading of a column which the user could ignore.
 const HeadingDetail = "heading"
 
 type statusColumn struct {
@@ -38,7 +38,7 @@ func statusColumnsOf(t *sheet.Table) (columns statusColumns) {
 	for i, name := range t.Names {
 		column := statusColumn{i, name, t.Headings[i]}
 		switch name {
-		case "status", "student status", "enrollment", "dropped":
+		case "status", "student status", "enrollment", "dropped", "still enrolled":
 			columns = append(columns, column)
 		case "state": // which can also be part of a postal address, such as OK for Oklahoma
 			hasStatus := func(cells []string) bool {
@@ -77,7 +77,7 @@ func (c statusColumn) cellIn(cells []string) string {
 }
 
 func (c statusColumn) choices() string {
-	if c.name == "dropped" {
+	if c.name == "dropped" || c.name == "still enrolled" {
 		return "yes or no"
 	}
 	return "enrolled or dropped"
@@ -90,6 +90,9 @@ func (c statusColumn) read(cell string) (hasLeft, isKnown bool) {
 		return true, true
 	case c.name == "enrollment" && status == "d": // in other columns, "D" can mean doctoral
 		return true, true
+	case c.name == "still enrolled": // an empty cell could mean either
+		hasLeft = slices.Contains([]string{"no", "n", "false", "0"}, status)
+		return hasLeft, hasLeft || slices.Contains(yesMarks, status) || slices.Contains(presentStatuses, status)
 	case c.name == "dropped":
 		hasLeft = slices.Contains(yesMarks, status) || isDate(cell)
 		return hasLeft, hasLeft || isEmptyStatus(cell) || slices.Contains(noMarks, status)

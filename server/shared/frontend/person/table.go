@@ -26,6 +26,7 @@ var columns = []sheet.Column{
 	{Name: "state"},
 	{Name: "enrollment", Headings: strings.Fields("enrolment enrollmentstatus enrolmentstatus enrollmentstate registrationstatus regstatus")},
 	{Name: "dropped", Headings: strings.Fields("withdrawn droppedon datedropped")},
+	{Name: "still enrolled"},
 }
 
 // isHeader reports whether a line is the header of a table of people. names has the recognized column of each cell,
@@ -50,6 +51,11 @@ func (f ListFormat) listIn(t *sheet.Table) (List, error) {
 	inferredOrder, _ := t.InferDateOrder("end")
 	dateOrder := cmp.Or(f.DateOrder, inferredOrder)
 	statuses := statusColumnsOf(t)
+	ignored, err := f.ignoredColumns(t, statuses)
+	if err != nil {
+		return List{}, err
+	}
+	list.Ignored = ignored
 	for i, row := range t.Rows {
 		e, err := personIn(t, row)
 		if err != nil && row.Line == list.TotalsLine {
