@@ -122,7 +122,7 @@ var priceStories = map[string]func(*priceTrial){
 	"a tier": func(p *priceTrial) {
 		const price = "0.10 USD per GiB-month"
 		p.run("drive store put --folder archive")
-		p.want(p.run("price set storage/archiv --revenue", mainRevenue, price), `no store has a tier "archiv".*archive`)
+		p.want(p.try("", "price set storage/archiv --revenue", mainRevenue, price), `no store has a tier "archiv".*archive`, "exit status 1")
 		p.want(p.run("price set storage/archive --revenue", mainRevenue, price), "^/resource/storage/archive costs")
 		p.want(p.run("drive create /drive/lab/a --tier archive --size 100GiB --paid-until +30d"), "reserved 10.00 USD")
 		p.submit("/do/create-drive", url.Values{"path": {"lab/b"}, "tier": {"archive"}})

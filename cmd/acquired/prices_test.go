@@ -244,6 +244,8 @@ func (p *priceTrial) createResource() {
 		p.run("slurm init --core-weight 100 --asset USD", p.resource)
 	case "queue", "service":
 		p.run("resource create", p.resource)
+	case "tier":
+		p.run("drive store put --folder", p.name)
 	}
 }
 
@@ -286,7 +288,6 @@ func (p *priceTrial) useOneUnit() (output, pattern string) {
 		return p.run("job submit --project lab /queue/" + p.name + " " + p.use + " -- true"), `reserved ([\d.]+) USD`
 	case "tier":
 		payer := "/account/" + p.name
-		p.run("drive store put --folder", p.name)
 		p.run("ledger open-account --asset USD --overdraft 1000 --hold-overdraft", payer)
 		p.run("drive create "+p.use, "/drive/lab/"+p.name, "--tier", p.name, "--payer", payer)
 		return p.run("ledger balance", payer), `debits pending\D+([\d.]+)`

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/billing/internal/admin"
 	"acquired/fsm/billing/internal/priceplan"
+	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/money"
 	"acquired/fsm/core/path"
@@ -127,3 +128,8 @@ const (
 	// Up rounds towards positive infinity.
 	Up = Rounding(priceplan.Up)
 )
+
+// CheckClassPrices returns the refusal that [PutPlan] would give for the spelling of a plan's classes, for a dry run.
+func CheckClassPrices(v *command.ReadView, plan *pb.UsagePlan) error {
+	return admin.CheckClassPrices(v, plan)
+}

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"google.golang.org/protobuf/types/known/anypb"
+
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -25,5 +27,25 @@ func TestACustomerSeesHerOwnPrice(t *testing.T) {
 		customer := logIn(t, cluster, "/user/admin")
 		customer.get("/claims/hpc").want(t, 200, "per month (30 days)", "standard</td>", "external<br><strong>Your price")
 		customer.get("/statements/firm").want(t, 200, "Issued by acquired on ")
+	})
+}
+
+func TestAnApproverCannotMisspellAClass(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster, must := startCentre(t), check(t)
+		c := cluster.Operator()
+		must(c.Claim.PutResource(t.Context(), &pb.PutResourceRequest{Path: "/resource/hpc"}))
+		cluster.Clause("/resource", "Admin", "/role/admin")
+		asked, _ := anypb.New(&pb.SetClassRequest{Project: "/project/p", Class: "External"})
+		must(cluster.As("/user/manager").Request.Make(t.Context(), &pb.MakeRequestRequest{Command: asked, Reason: "a company"}))
+		metric := &pb.UsageMetric{
+			Name: "days", Function: "sum", Prices: []*pb.UsagePrice{{Asset: "EUR", Amount: "41"}},
+			ClassPrices: []*pb.ClassPrice{{Class: "external", Asset: "EUR", Amount: "62"}},
+		}
+		plan := &pb.UsagePlan{Resource: "/resource/hpc", Name: "basic", Revenue: []string{pool}, WithoutPrice: "fail", Metrics: []*pb.UsageMetric{metric}}
+		must(c.Usage.PutPlan(t.Context(), &pb.PutPlanRequest{Plan: plan}))
+		admin := logIn(t, cluster, "/user/admin")
+		admin.post("/requests/1", "answer", "approve").says(t, "use the spelling external")
 	})
 }

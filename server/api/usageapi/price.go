@@ -12,6 +12,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/billing"
+	"acquired/fsm/bucket"
 	"acquired/fsm/core/command"
 	"acquired/fsm/job"
 	pb "acquired/proto/acquired/v1"
@@ -26,6 +27,9 @@ func (a *API) SetPrice(ctx context.Context, req *pb.SetPriceRequest) (*pb.SetPri
 	if req.DryRun {
 		change, err := a.prepare(ctx, req)
 		if err != nil {
+			return nil, err
+		}
+		if err := a.checkClassPrices(ctx, change.Put.Plan); err != nil {
 			return nil, err
 		}
 		return change.Preview(), nil
@@ -60,6 +64,16 @@ func (a *API) prepare(ctx context.Context, req *pb.SetPriceRequest) (_ *pricing.
 	}
 	latest.Close()
 	return pricing.Prepare(ctx, localReads{server: a.server}, req, a.server.Clock().Now().UnixNano())
+}
+
+// checkClassPrices lets a dry run refuse the spelling of a class, as storing the plan would.
+func (a *API) checkClassPrices(ctx context.Context, plan *pb.UsagePlan) error {
+	latest, err := a.server.LatestView(ctx, command.Caller{})
+	if err != nil {
+		return err
+	}
+	defer latest.Close()
+	return billing.CheckClassPrices(latest, plan)
 }
 
 // putPlan proposes the plan. A retry is recognized by the received request, because its plan can differ.
@@ -116,9 +130,10 @@ type localReads struct {
 }
 
 var priceQueries = map[string]*command.Definition{
-	pb.Usage_Plans_FullMethodName:  billing.Plans.Definition,
-	pb.Job_Queues_FullMethodName:   job.Queues.Definition,
-	pb.Acl_Describe_FullMethodName: acl.Describe.Definition,
+	pb.Usage_Plans_FullMethodName:   billing.Plans.Definition,
+	pb.Job_Queues_FullMethodName:    job.Queues.Definition,
+	pb.Acl_Describe_FullMethodName:  acl.Describe.Definition,
+	pb.Bucket_Stores_FullMethodName: bucket.ListStores.Definition,
 }
 
 // Invoke implements grpc.ClientConnInterface.

@@ -215,6 +215,8 @@ func examine(ctx context.Context, c *client.Client) (clusterDoctor, error) {
 	d.Warnings = append(d.Warnings, diagnoseCertificates(d.Nodes)...)
 	if d.Leader != "" {
 		d.Warnings = append(d.Warnings, findWrongPrices(ctx, c)...)
+		d.Warnings = append(d.Warnings, findMisspeltClasses(ctx, c)...)
+		d.Warnings = append(d.Warnings, findMisspeltTiers(ctx, c)...)
 		d.Warnings = append(d.Warnings, findUncappedSubprojects(ctx, c)...)
 	}
 	paused, err := findPaused(ctx, c, d.Leader)

@@ -1,12 +1,8 @@
 package price
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"path"
-	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -80,24 +76,4 @@ func warnOfKeptPrices(ctx context.Context, c *client.Client, request, _ proto.Me
 		return "earlier jobs and prepaid terms keep their old price"
 	}
 	return plan.KeptPrices()
-}
-
-// warnOfUnknownTier returns a warning if no store offers the storage tier that a resource such as
-// /resource/storage/hot stands for.
-func warnOfUnknownTier(ctx context.Context, c *client.Client, resource string) string {
-	name := path.Base(resource)
-	res, err := c.Bucket.Stores(ctx, &pb.StoresRequest{})
-	if err != nil {
-		return "no drive uses the tier " + name + " yet, and its name could not be checked: " + err.Error()
-	}
-	var tiers []string
-	for _, registered := range res.Stores {
-		for _, tier := range registered.GetStore().GetTiers() {
-			tiers = append(tiers, tier.Name)
-		}
-	}
-	if slices.Contains(tiers, name) {
-		return ""
-	}
-	return fmt.Sprintf("no store has a tier %q, so no drive pays this price (tiers: %s)", name, cmp.Or(strings.Join(tiers, ", "), "none"))
 }

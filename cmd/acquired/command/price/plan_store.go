@@ -24,7 +24,7 @@ import (
 // planStart returns when a new version starts if its plan is already in use: at from, or tomorrow (UTC) if from is 0.
 func planStart(from int64) int64 { return cmp.Or(from, calendar.NextDay(time.Now().UnixNano())) }
 
-// putPlans converts the units of all plans before it stores the first.
+// putPlans converts the units of all plans, and checks their tiers, before it stores the first.
 func putPlans(ctx context.Context, cmd *cobra.Command, c *client.Client, written []*writtenPlan) (cli.Shape, error) {
 	cluster := pricing.Cluster{ACL: c.Acl, Job: c.Job}
 	var plans []*pricing.Plan
@@ -37,6 +37,9 @@ func putPlans(ctx context.Context, cmd *cobra.Command, c *client.Client, written
 			return nil, err
 		}
 		plans = append(plans, plan)
+	}
+	if err := createTiers(ctx, cmd, c, plans); err != nil {
+		return nil, err
 	}
 	var done plansPut
 	for _, plan := range plans {
@@ -93,11 +96,6 @@ func storePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *
 	before := versionAt(ctx, c, plan.Resource, plan.Name, planStart(plan.FromUnixNanos))
 	// A request for approval stores a single call, which always adds a version.
 	isAsking := cli.IsAsking(ctx)
-	if !isAsking && pricing.IsTier(plan.Resource) && plan.Name == pricing.DrivePlan {
-		if err := createTier(ctx, cmd, c, plan.Resource); err != nil {
-			return planPut{}, cli.HintVisible(err)
-		}
-	}
 	res, err := c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan.UsagePlan, ReplaceUnused: !isAsking})
 	if err != nil {
 		return planPut{}, cli.HintVisible(err)
@@ -114,17 +112,4 @@ func noteImmediateVersion(cmd *cobra.Command, plan string, version uint32, from 
 	if version > 1 && from == 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Version %d of plan %s applies at once, also to usage that has not been reported yet\n", version, plan)
 	}
-}
-
-// createTier creates the resource of a storage tier, which otherwise does not exist until the first drive uses the tier.
-func createTier(ctx context.Context, cmd *cobra.Command, c *client.Client, resource string) error {
-	_, err := c.Usage.Plans(ctx, &pb.PlansRequest{Resource: resource, Limit: 1})
-	if !errors.Is(err, fault.NotFound) {
-		return nil // storing the plan reports any other failure
-	}
-	if _, err := c.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: resource}); err != nil {
-		return err
-	}
-	cli.Warn(cmd, warnOfUnknownTier(ctx, c, resource))
-	return nil
 }

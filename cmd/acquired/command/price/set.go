@@ -33,7 +33,9 @@ has 30 days, a year has 12 months or 365 days, and a GB is a GiB. A price replac
 unit, or in a multiple of it. The first price requires --revenue. For a service of your own, --metric
 names the measure that it reports. For maxima, gauges and formulas, use "acquired price put".
 
---class sets the price for a class of customer, in the unit and asset of an existing ordinary price.`,
+--class sets the price for a class of customer, in the unit and asset of an existing ordinary price.
+Spell the class as projects and other plans do. Once a store exists, a storage tier must be one of the
+stores' tiers. To price a future tier, first run "acquired resource create /resource/storage/NAME".`,
 		Example: `  acquired price set hpc 1.25
   acquired price set hpc 2.50 --class external --dry-run
   acquired price set cluster '0.05 EUR per core-hour' --revenue /account/centre
@@ -114,23 +116,14 @@ func describePrice(price *pb.ChangedPrice, from int64) string {
 	return text
 }
 
-// createPricedTier creates the resource of a storage tier, if it is missing and the price is a valid one for drives.
-func createPricedTier(ctx context.Context, cmd *cobra.Command, c *client.Client, req *pb.SetPriceRequest) error {
-	if req.DryRun || !pricing.IsTier(req.Resource) {
-		return nil
-	}
-	preview, err := pricing.DryRun(ctx, c, req)
-	if err != nil || preview.Plan != pricing.DrivePlan {
-		return err
-	}
-	return createTier(ctx, cmd, c, req.Resource)
-}
-
 // explainPriceRefusal adds a hint to a refusal of SetPrice. A refusal of one of the request's fields is a usage error.
 func explainPriceRefusal(req *pb.SetPriceRequest, err error) error {
 	refusal, ok := errors.AsType[*fault.Fault](err)
 	if !ok {
 		return err
+	}
+	if tier := refusal.Details[pricing.TierDetail]; tier != "" {
+		return hintFutureTier(err, tier)
 	}
 	err = cli.HintVisible(cli.FieldAsUsage(err))
 	startsBeforeTomorrow := req.FromUnixNanos != 0 && req.FromUnixNanos < planStart(0)

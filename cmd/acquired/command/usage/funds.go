@@ -76,14 +76,15 @@ requires Spend on the account, or on the allocation's source.`,
 		Short:  "Set the class of customer whose prices a project pays",
 		Long: `set applies to the project and its subprojects, and to usage that has not been counted yet. Where a
 plan has no price for the class, the ordinary price applies, as it does for the class "standard".
-Check the spelling with "acquired price show". Without CLASS, the project inherits its
-parent's class again. It requires Admin on /resource.`,
+A class without a price is refused if it differs from one with a price only in case or separators.
+Without CLASS, the project inherits its parent's class again. It requires Admin on /resource.`,
 		Example: "  acquired usage class set /project/spin-off external",
 		Flags:   map[string]string{"start": "the start: " + cli.InstantForm + argtype.StartHelp + " (default: now, or the start of this month for a project's first class)"},
 		SaysWith: map[string]string{"start_unix_nanos": "Set the class of {project}[ to {class}], from {from_unix_nanos} on; this replaces any later class\n" +
 			"Usage that was already counted keeps its price. To reprice it, use acquired usage reassign."},
-		Says: "Set the class of {project}[ to {class}], from {from_unix_nanos} on",
-		Hint: cli.HintVisible,
+		Says:    "Set the class of {project}[ to {class}], from {from_unix_nanos} on",
+		Warning: warnOfUnpricedClass,
+		Hint:    cli.HintVisible,
 
 		ArgTypes:  argtype.Args{argtype.Project, argtype.Text},
 		FlagTypes: argtype.Flags{"start": argtype.Time},
@@ -118,6 +119,13 @@ func printPaidDebts(w io.Writer, debts []*pb.PaidDebt) {
 	for _, d := range debts {
 		cli.Row(w, d.Project, d.Resource, d.Plan, d.Month, d.Paid, d.Due, d.Asset)
 	}
+}
+
+func warnOfUnpricedClass(_ context.Context, _ *client.Client, request, answer proto.Message) string {
+	if !answer.(*pb.SetClassResponse).Unpriced {
+		return ""
+	}
+	return "no plan has a price for class " + request.(*pb.SetClassRequest).Class + ", so the project pays the ordinary prices"
 }
 
 func printClasses(w io.Writer, answer proto.Message) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/billing/internal/funds"
 	"acquired/fsm/billing/internal/meter"
 	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
@@ -168,6 +169,9 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 	if err := versions.CheckMultipliers(req.Plan.Metrics); err != nil {
 		return nil, err
 	}
+	if err := funds.CheckPlanClasses(tx, &next); err != nil {
+		return nil, err
+	}
 	put := &next
 	switch {
 	case len(versions) == 0:
@@ -191,6 +195,21 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 		return nil, err
 	}
 	return &pb.PutPlanResponse{Index: tx.Index, Version: put.VersionNumber(), FromUnixNanos: put.From}, nil
+}
+
+// CheckClassPrices returns the refusal that PutPlan would give for the spelling of a plan's classes. The resource need
+// not exist.
+func CheckClassPrices(v *command.ReadView, plan *pb.UsagePlan) error {
+	resource, err := schema.ParseResource(plan.Resource)
+	if err != nil {
+		return err
+	}
+	next, err := parsePlan(plan)
+	if err != nil {
+		return err
+	}
+	next.ID.Resource = tree.RefTo(v, resource).NodeID
+	return funds.CheckFirstPrices(v, &next, v.Time)
 }
 
 // checkLastVersion refuses a plan that was computed from a version that is no longer the last, because storing it

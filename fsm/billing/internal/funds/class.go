@@ -20,7 +20,7 @@ import (
 var (
 	// SetClass changes the class of a project.
 	SetClass = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.set_class", maySetClass, setClass), noteClass))
-	// Classes lists the classes that a project has had.
+	// Classes lists the classes that a project has had, or the classes that a plan spells in another way.
 	Classes = command.DefineQuery(&schema.Commands, "usage.classes", maySeeClasses, listClasses)
 )
 
@@ -133,6 +133,10 @@ func setClass(tx *command.Tx, req *pb.SetClassRequest) (*pb.SetClassResponse, er
 	if err != nil {
 		return nil, err
 	}
+	isUnpriced, err := checkProjectClass(tx, req.Class)
+	if err != nil {
+		return nil, err
+	}
 	periods := classesOf(tx, n.NodeID)
 	next := ClassPeriod{Class: req.Class, From: cmp.Or(req.StartUnixNanos, tx.Time), created: tx.Time}
 	// A project's first class applies from the start of the month by default. Repeating the last class changes nothing.
@@ -140,20 +144,29 @@ func setClass(tx *command.Tx, req *pb.SetClassRequest) (*pb.SetClassResponse, er
 	case last < 0 && req.StartUnixNanos == 0:
 		next.From, _ = calendar.Month(tx.Time)
 	case last >= 0 && periods[last].Class == req.Class && periods[last].From <= next.From:
-		return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: periods[last].From}, nil
+		return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: periods[last].From, Unpriced: isUnpriced}, nil
 	case len(periods) == maxClassPeriods:
 		return nil, fault.Exhausted.New("the price class of %s has reached the limit of %d changes", n.Path, maxClassPeriods)
 	}
 	ProjectClassTable.Put(tx.Tx, ProjectClasses{n.NodeID, append(slices.Clone(periods), next)})
-	return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: next.From}, nil
+	return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: next.From, Unpriced: isUnpriced}, nil
 }
 
 func maySeeClasses(_ kv.Reader, req *pb.ClassesRequest) ([]command.Need, error) {
+	if req.Mismatches && req.Project != "" {
+		return nil, fault.Invalid.New("mismatches are listed for all projects: leave out the project")
+	}
+	if req.Mismatches { // listMismatches checks each project and resource
+		return command.Public(nil, req)
+	}
 	p, err := schema.ParseProject(req.Project)
 	return []command.Need{{Operation: command.Read, Path: p}}, err
 }
 
 func listClasses(v *command.ReadView, req *pb.ClassesRequest) (*pb.ClassesResponse, error) {
+	if req.Mismatches {
+		return &pb.ClassesResponse{Mismatches: listMismatches(v)}, nil
+	}
 	n, err := schema.FindProject(v, req.Project)
 	if err != nil {
 		return nil, err

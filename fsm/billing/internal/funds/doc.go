@@ -6,7 +6,7 @@
 //
 // # Files
 //
-//   - Choosing the funds (start here): funds.go, timeline.go, snapshot.go, class.go
+//   - Choosing the funds (start here): funds.go, timeline.go, snapshot.go, class*.go
 //   - Allocations: allocation*.go
 //   - Budgets and member caps: budget*.go, member_cap*.go
 //   - Admitting work and reserving money: admission.go, refusal.go, warn.go, reservation*.go,

@@ -67,7 +67,7 @@ func Prepare(ctx context.Context, conn grpc.ClientConnInterface, req *pb.SetPric
 	if err := checkRequest(req); err != nil {
 		return nil, err
 	}
-	name, versions, err := readPlan(ctx, pb.NewUsageClient(conn), req, now)
+	name, versions, err := readPlan(ctx, conn, req, now)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"google.golang.org/grpc"
+
 	"acquired/fsm/core/calendar"
 	units "acquired/fsm/core/unit"
 	pb "acquired/proto/acquired/v1"
@@ -25,8 +27,15 @@ func startOf(req *pb.SetPriceRequest, now int64) int64 {
 }
 
 // readPlan returns the name of the plan to change, and its versions that apply at the request's start or later.
-func readPlan(ctx context.Context, api pb.UsageClient, req *pb.SetPriceRequest, now int64) (string, []*pb.UsagePlan, error) {
-	versions, err := VersionsFrom(ctx, api, req.Resource, startOf(req, now))
+func readPlan(ctx context.Context, conn grpc.ClientConnInterface, req *pb.SetPriceRequest, now int64) (string, []*pb.UsagePlan, error) {
+	versions, err := VersionsFrom(ctx, pb.NewUsageClient(conn), req.Resource, startOf(req, now))
+	if errors.Is(err, fault.NotFound) && isForNewTier(req) {
+		// If the caller may not list the stores, nothing is lost: this call never creates the resource.
+		tiers, _ := StoreTiers(ctx, pb.NewBucketClient(conn))
+		if err := CheckNewTier(req.Resource, tiers); err != nil {
+			return "", nil, err
+		}
+	}
 	// A dry run can describe a new resource, unless the resource itself would have to show what reports to it.
 	mayBeMissing := req.DryRun && (req.Reporter != "" || IsTier(req.Resource))
 	if err != nil && !(mayBeMissing && errors.Is(err, fault.NotFound)) {
@@ -35,6 +44,12 @@ func readPlan(ctx context.Context, api pb.UsageClient, req *pb.SetPriceRequest, 
 	name, err := choosePlan(req, versions)
 	versions = slices.DeleteFunc(versions, func(version *pb.UsagePlan) bool { return version.Name != name })
 	return name, versions, err
+}
+
+// isForNewTier reports whether a request for a missing resource has a price for drives.
+func isForNewTier(req *pb.SetPriceRequest) bool {
+	name, _ := choosePlan(req, nil)
+	return IsTier(req.Resource) && name == DrivePlan
 }
 
 // choosePlan returns the plan that the request names, or else the plan for drives, the first plan or the only one.
