@@ -341,7 +341,7 @@ func TestADepartmentCanBeCorrectedForEarlierMonths(t *testing.T) {
 
 		edit("field-department", "Optics").says(t, "Department Optics")
 		admin.get(statement).says(t, "Department Phisics")
-		edit("start_unix_nanos", earlier.Format(time.DateOnly)).says(t, "applies only to fields")
+		edit("start_unix_nanos", earlier.Format(time.DateOnly)).refusesField(t, "start_unix_nanos", "applies only to fields")
 		edit("field-department", "Physics", "start_unix_nanos", earlier.Format(time.DateOnly)).says(t, "Department Physics")
 		admin.get(statement).says(t, "Department Physics")
 	})

@@ -178,6 +178,7 @@ func TestAClassListsOtherColumnsAreNamedOrRefused(t *testing.T) {
 		send("valid until").want(t, 400, "looks like a status", `value="valid until"`)
 		checked := send("valid until, Active")
 		checked.says(t, "Found 1", "These columns are ignored: Credits")
-		manager.submit(checked).says(t, "Members added: 1")
+		digest := regexp.MustCompile(`name="confirm" value="(\w+)"`).FindStringSubmatch(checked.html)[1]
+		manager.submit(checked, "people", list, "ignore", "valid until, Active", "confirm", digest).says(t, "Members added: 1")
 	})
 }

@@ -46,6 +46,9 @@ func TestAnApproverCannotMisspellAClass(t *testing.T) {
 		plan := &pb.UsagePlan{Resource: "/resource/hpc", Name: "basic", Revenue: []string{pool}, WithoutPrice: "fail", Metrics: []*pb.UsageMetric{metric}}
 		must(c.Usage.PutPlan(t.Context(), &pb.PutPlanRequest{Plan: plan}))
 		admin := logIn(t, cluster, "/user/admin")
-		admin.post("/requests/1", "answer", "approve").says(t, "use the spelling external")
+		const password = "four-or-five-long-words" // asker and approver cannot both be vouched for by the operator
+		must(c.Identity.SetPassword(t.Context(), &pb.SetPasswordRequest{Principal: "/user/admin", Password: password}))
+		admin.post("/login", "principal", "admin", "password", password).want(t, 200, "Log out")
+		admin.post("/requests/1", "answer", "approve").want(t, 400, "use the spelling external")
 	})
 }

@@ -38,8 +38,9 @@ func fieldInputs(v *visit) (inputs []input, _ error) {
 // fieldInputsWithStart is fieldInputs for an existing project, whose earlier months can be corrected.
 func fieldInputsWithStart(v *visit) ([]input, error) {
 	inputs, err := fieldInputs(v)
+	// The input has the field's full name, so that a refusal of the field appears beside it.
 	start := input{
-		field: "start_unix_nanos", label: "Correct reports from", optional: true,
+		field: "start_unix_nanos", as: "start_unix_nanos", label: "Correct reports from", optional: true,
 		help: "The fields that you change, such as the department, apply from this month on. To correct earlier reports and statements too, give a day of their first month.",
 	}
 	return append(inputs, start), err

@@ -89,7 +89,7 @@ var change = cli.Verb{
   acquired project change /project/physics --department Physics --award 'DFG 4711'
   acquired project change /project/physics --department Physics --start 2026-01-01`,
 	Flags: map[string]string{
-		"start":       "give the fields these values from this month on, which replaces their later values: " + cli.InstantForm,
+		"start":       "give the fields these values from the month of this time on, and replace their later values: " + cli.InstantForm + argtype.StartHelp,
 		"manager":     "the new manager",
 		"title":       "a title, at most 256 bytes",
 		"description": "a description, at most 4096 bytes",
