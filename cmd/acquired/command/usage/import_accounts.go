@@ -101,3 +101,8 @@ func (b *cloudBill) sharedAccount(earlier *pb.UsageImport) string {
 	}
 	return ""
 }
+
+// isOfOtherAccounts reports whether an earlier import is known to have none of the bill's accounts.
+func (b *cloudBill) isOfOtherAccounts(earlier *pb.UsageImport) bool {
+	return len(b.accounts) > 0 && len(earlier.GetBillingAccounts()) > 0 && b.sharedAccount(earlier) == ""
+}

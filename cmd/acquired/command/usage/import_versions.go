@@ -322,6 +322,7 @@ func (diff *comparison) findVersions() *versions {
 		case o.account != "", o.isChangedVersion():
 			found.changed = append(found.changed, o)
 		case o.shared > 0: // the file continues it
+		case diff.bill.isOfOtherAccounts(diff.imports[o.name]):
 		case 2*o.revised > o.missing:
 			found.revised = append(found.revised, o)
 		case o.isRelated:
