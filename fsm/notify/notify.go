@@ -46,7 +46,7 @@ const (
 // ManagerEventsFormat adds AllocationEnded and ManagerReplaced.
 const ManagerEventsFormat = 5
 
-// FundsRefusedFormat adds FundsRefused.
+// FundsRefusedFormat adds FundsRefused and UserIdle.
 const FundsRefusedFormat = 11
 
 var types = []Type{
@@ -55,7 +55,7 @@ var types = []Type{
 	RequestQuestion, RequestAnswered,
 	MemberAdded, MemberInvited,
 	AllocationEnded, ManagerReplaced, RequestExpiring,
-	FundsRefused,
+	FundsRefused, UserIdle,
 }
 
 // leaderFindsRecipients reports whether the recipients of a mail are determined by the leader when it sends the

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -56,7 +57,10 @@ func (s *site) write(name string, content []byte) string {
 }
 
 func (s *site) putStore(name string, flags ...string) []string {
-	return append([]string{"drive", "store", "put", name, "--s3", s.store.Getenv("S3"), "--key-file", s.keyFile}, flags...)
+	if !slices.Contains(flags, "--s3") {
+		flags = append(flags, "--s3", s.store.Getenv("S3"))
+	}
+	return append([]string{"drive", "store", "put", name, "--key-file", s.keyFile}, flags...)
 }
 
 func (s *site) upload(c *minio.Client, bucket, key string, content []byte) error {
