@@ -178,3 +178,28 @@ func TestHTTPSChoosesTheCertificateByName(t *testing.T) {
 		}
 	}
 }
+
+// A load balancer often sends no name, and may know no Ed25519.
+func TestHTTPSAvoidsANodeKeyThatTheClientCannotUse(t *testing.T) {
+	t.Parallel()
+	site := &tls.Certificate{Leaf: &x509.Certificate{PublicKeyAlgorithm: x509.RSA, DNSNames: []string{"site.example.org"}}}
+	common := []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256, tls.PSSWithSHA256}
+	tests := []struct {
+		nodeKey  x509.PublicKeyAlgorithm
+		offered  []tls.SignatureScheme
+		wantSite bool
+	}{
+		{x509.Ed25519, common, true},
+		{x509.Ed25519, []tls.SignatureScheme{tls.PSSWithSHA256, tls.Ed25519}, false},
+		{x509.ECDSA, common, false},
+	}
+	for _, tt := range tests {
+		node := &tls.Certificate{Leaf: &x509.Certificate{PublicKeyAlgorithm: tt.nodeKey, DNSNames: []string{"n1.example.org"}}}
+		for _, name := range []string{"", "n1.example.org"} {
+			hello := &tls.ClientHelloInfo{ServerName: name, SignatureSchemes: tt.offered}
+			if gotSite := chooseCertificate(hello, site, node) == site; gotSite != tt.wantSite {
+				t.Errorf("%q with %v, at a node with %s: got the site's certificate: %t, want %t", name, tt.offered, tt.nodeKey, gotSite, tt.wantSite)
+			}
+		}
+	}
+}

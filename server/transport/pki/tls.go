@@ -97,7 +97,7 @@ func (c *Credentials) HTTPSServerTLS(site func() *tls.Certificate) *tls.Config {
 			if c.isInternalName(hello.ServerName) {
 				return current.https, nil
 			}
-			certificate := chooseCertificate(hello.ServerName, site(), &current.certificate)
+			certificate := chooseCertificate(hello, site(), &current.certificate)
 			return &tls.Config{
 				MinVersion:             tls.VersionTLS12,
 				CipherSuites:           publicCiphers,
@@ -109,11 +109,17 @@ func (c *Credentials) HTTPSServerTLS(site func() *tls.Certificate) *tls.Config {
 	}
 }
 
-// chooseCertificate returns the certificate for a client of the HTTPS port that requests the name by SNI.
-func chooseCertificate(name string, site, node *tls.Certificate) *tls.Certificate {
+// chooseCertificate returns the certificate for a client of the HTTPS port, by the name that it requests (SNI).
+func chooseCertificate(hello *tls.ClientHelloInfo, site, node *tls.Certificate) *tls.Certificate {
 	if site == nil {
 		return node
 	}
+	// A node from an earlier release has an Ed25519 key until its certificate is renewed. Browsers and many load
+	// balancers cannot complete a handshake with that, even if they verify nothing.
+	if leafOf(node).PublicKeyAlgorithm == x509.Ed25519 && !slices.Contains(hello.SignatureSchemes, tls.Ed25519) {
+		return site
+	}
+	name := hello.ServerName
 	if name == "" {
 		// A client that dials an IP address sends no name. Behind NAT or a load balancer, the local address does
 		// not tell which one it dialled.
