@@ -47,15 +47,17 @@ func TestARequestToPublishShowsWhatIsThereNow(t *testing.T) {
 		mia.get(file).says(t, "Size 3 B", "!after this request")
 		mia.followLink(mia.get(folder), rawFolder).says(t, "march/")
 
-		mia.moveToTrash(rawFolder)
-		mia.get(folder).says(t, "Nothing is at /drive/p/d/raw/ now")
-
 		time.Sleep(time.Second) // advances the bubble's clock
 		makeFolders(t, cluster, rawFolder+"private")
 		mia.uploadInto(rawFolder+"private/", "salaries")
 		mia.get(folder).says(t, "/drive/p/d/raw/private/salaries was uploaded after this request was made")
 		mia.uploadInto(rawFolder, "a")
 		mia.get(file).says(t, "/drive/p/d/raw/a was uploaded after this request was made")
+
+		mia.moveToTrash(rawFolder)
+		mia.get(folder).says(t, "Nothing is at /drive/p/d/raw/ now")
+		makeFolders(t, cluster, rawFolder)
+		mia.get(folder).says(t, "is now another file or folder", "!Approval shares")
 	})
 }
 
