@@ -338,12 +338,28 @@ func (m *recoveryModel) damage() {
 	}
 }
 
+// destroyVersion destroys one version. Destroy refuses to make a version from another drive current, so in that case
+// the previous version is restored first.
+func (m *recoveryModel) destroyVersion(v *pb.DriveFile) {
+	ctx, req := m.s.t.Context(), &pb.DestroyFileRequest{Path: v.Path, Version: v.Version}
+	_, err := m.operator().Destroy(ctx, req)
+	if err == nil {
+		return
+	}
+	m.s.want("destroy version "+v.Version, err, fault.Conflict, "was replaced in another drive")
+	versions := testutil.Must(m.operator().Versions(ctx, &pb.DrivePageRequest{Path: v.Version})).Files
+	previous := versions[len(versions)-2].Version
+	revert := &pb.FileStep{Step: &pb.FileStep_Revert{Revert: &pb.StatFileRequest{Path: previous, Version: previous}}}
+	testutil.Must(m.operator().Op(ctx, &pb.DriveOpRequest{Steps: []*pb.FileStep{revert}}))
+	testutil.Must(m.operator().Destroy(ctx, req))
+}
+
 // drain retires all stores.
 func (m *recoveryModel) drain() {
 	ctx, admin := m.s.t.Context(), m.s.Operator()
 	for _, v := range m.named() {
 		if !m.canRead(admin, v) {
-			testutil.Must(admin.Drive.Destroy(ctx, &pb.DestroyFileRequest{Path: v.Path, Version: v.Version}))
+			m.destroyVersion(v)
 		}
 	}
 	old := testutil.Must(admin.Bucket.Stores(ctx, &pb.StoresRequest{})).Stores
