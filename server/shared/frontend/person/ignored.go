@@ -21,7 +21,12 @@ var (
 	statusWords = strings.Fields(`status active inactive enabled disabled deactivated enrolled enroled unenrolled registered deregistered
 		drop dropped withdrawn withdrawal withdrew waitlist waitlisted suspended expired cancelled canceled deleted removed terminated left valid`)
 	// harmlessHeadings have one of these words, but are the time of a login or a start.
-	harmlessHeadings = strings.Fields("lastactive validfrom activefrom activesince enrolledon enrolledat dateenrolled registeredon registeredat")
+	harmlessHeadings = strings.Fields(`lastactive lastactiveat lastactivedate validfrom activefrom activesince enrolledon enrolledat enrolledsince
+		enrolleddate dateenrolled timeenrolled registeredon registeredat registereddate dateregistered`)
+	// availabilityHeadings are Blackboard's. Each of its grade books has one, so it is refused only if it has a "No".
+	availabilityHeadings = strings.Fields("availability available")
+	// gradeWords are what Canvas, Moodle and Blackboard add to the title of an assignment, or of a group of them.
+	gradeWords = strings.Fields("score points pts real percentage")
 	// leftStatuses show that a column has statuses, whatever its heading.
 	leftStatuses = strings.Fields("dropped withdrawn inactive waitlisted suspended unenrolled deregistered notenrolled")
 )
@@ -70,17 +75,37 @@ func checkIgnored(heading string, filled []string) error {
 		return nil
 	}
 	words := wordsOf(heading)
-	hasDigit := func(cell string) bool { return strings.ContainsFunc(cell, unicode.IsDigit) }
 	hasLeft := func(cell string) bool { return slices.Contains(leftStatuses, sheet.Normalize(cell)) }
+	isNo := func(cell string) bool { return slices.Contains([]string{"no", "n", "false"}, sheet.Normalize(cell)) }
+	isUnavailable := slices.Contains(availabilityHeadings, sheet.Normalize(heading)) && slices.ContainsFunc(filled, isNo)
+	if namesAnAssignment(heading) && areScores(filled) {
+		words = nil // a title such as "End of term quiz" says nothing about the membership
+	}
 	switch {
 	case namesAnEnd(words) && slices.ContainsFunc(filled, hasDigit):
 		const problem = `the column %s looks like the end of a membership, but has an unknown heading: change that to "last day", or ignore the column`
 		return fault.Invalid.New(problem, fault.Quote(heading)).With(HeadingDetail, heading).With(KindDetail, "end")
-	case namesAStatus(words) || slices.ContainsFunc(filled, hasLeft):
+	case namesAStatus(words) || isUnavailable || slices.ContainsFunc(filled, hasLeft):
 		const problem = `the column %s looks like a status, but has an unknown heading: change that to "status", to "still enrolled" or "dropped" if it says yes or no, or ignore the column`
 		return fault.Invalid.New(problem, fault.Quote(heading)).With(HeadingDetail, heading).With(KindDetail, "status")
 	}
 	return nil
+}
+
+func hasDigit(text string) bool { return strings.ContainsFunc(text, unicode.IsDigit) }
+
+// namesAnAssignment reports whether a heading has the form of a grade book's: "Quiz (4711)" in Canvas, "Quiz (Real)" in
+// Moodle, or "Quiz [Total Pts: 10 Score] |4711" in Blackboard.
+func namesAnAssignment(heading string) bool {
+	rest, isClosed := strings.CutSuffix(strings.TrimSpace(heading), ")")
+	endsWithID := isClosed && strings.HasSuffix(strings.TrimRightFunc(rest, unicode.IsDigit), "(")
+	return endsWithID || slices.ContainsFunc(wordsOf(heading), func(word string) bool { return slices.Contains(gradeWords, word) })
+}
+
+// areScores reports whether cells have numbers, and are neither dates nor only marks for yes and no.
+func areScores(cells []string) bool {
+	isScore := func(cell string) bool { return hasDigit(cell) && cell != "0" && cell != "1" }
+	return slices.ContainsFunc(cells, isScore) && !slices.ContainsFunc(cells, isDate)
 }
 
 func namesAnEnd(words []string) bool {

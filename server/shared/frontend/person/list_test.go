@@ -117,6 +117,9 @@ func TestColumnsThatAreNotRead(t *testing.T) {
 		{"Account disabled?", "TRUE", isStatus},
 		{"Course status", "Left", isStatus},
 		{"Standing", "Withdrawn", isStatus},
+		{"Availability", "No", isStatus},
+		{"Valid until (2027)", "2027-01-31", isEnd},
+		{"Active (2027)", "0", isStatus},
 
 		{"Valid until", "", ""},
 		{"Valid from", "2026-09-01", ""},
@@ -127,6 +130,16 @@ func TestColumnsThatAreNotRead(t *testing.T) {
 		{"Front end", "Vue", ""},
 		{"Tutor", "Dropkin", ""},
 		{"State", "TX", ""},
+		{"Date registered", "2026-09-01", ""},
+
+		// The grade books of Canvas, Moodle and Blackboard.
+		{"End of Term Quiz (48213)", "9.50", ""},
+		{"Status Report 1 (48214)", "0.00", ""},
+		{"Active Learning Current Score", "87.5", ""},
+		{"Quiz: Drag and drop (Real)", "10", ""},
+		{"Assignment: Front end (Percentage)", "85.00 %", ""},
+		{"End of Unit Test [Total Pts: 100 Score] |90211", "72.00", ""},
+		{"Availability", "Yes", ""},
 	} {
 		text := "Login," + test.heading + "\nada,\nbo," + test.cell
 		list, err := person.ListFormat{}.Parse(text)
