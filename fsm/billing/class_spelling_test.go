@@ -165,3 +165,31 @@ func TestMismatchesAreBoundedAndHideResources(t *testing.T) {
 	e.Clause(vm, command.View, "/role/provider")
 	e.wantMismatches(reader, "")
 }
+
+func TestASearchThroughTooManyPlansRefusesNothing(t *testing.T) {
+	t.Parallel()
+	e := estateAt(t, 10) // which does not search while the plans are put
+	var prices []*pb.ClassPrice
+	for i := range 112 {
+		prices = append(prices, &pb.ClassPrice{Class: fmt.Sprintf("%064d", i), Asset: "USD", Amount: "80"})
+	}
+	var metrics []*pb.UsageMetric
+	for i := range 32 {
+		metrics = append(metrics, &pb.UsageMetric{Name: fmt.Sprint("hours", i), Function: "sum", Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "40"}}, ClassPrices: prices})
+	}
+	for i := range 110 { // reading each costs about 8,000 units of work
+		fsmtest.Must(e.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+			Resource: vm, Name: fmt.Sprint("large", i), WithoutPrice: "fail", Revenue: []string{"/account/cloud"}, Metrics: metrics,
+		}})
+	}
+	e.wantSpelling(e.priceClasses(vm, "lab", "external"), "")
+	e.Upgrade()
+
+	if res := fsmtest.Must(e.Operator, billing.SetClass, &pb.SetClassRequest{Project: physics, Class: "External"}); res.Unpriced {
+		t.Errorf("got %v, want no claim about prices that were not read", res)
+	}
+	e.wantSpelling(e.priceClasses(store, "lab", "EXTERNAL"), "")
+
+	// Both changes were stored, and their mismatches can be found.
+	e.wantMismatches(e.Operator, physics+" External "+store+" lab EXTERNAL; "+physics+" External "+vm+" lab external")
+}
