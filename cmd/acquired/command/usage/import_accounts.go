@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -26,8 +27,14 @@ import (
 
 // billingAccountOf returns a row's billing account in the form that an import keeps, or "". Providers vary the case of
 // their ids. An id that a label cannot hold is replaced by its hash.
+//
+// The month of the bill is part of it, because the rows of two bills overlap in time: a bill has usage that was reported
+// too late for the last one, and purchases that last for a year.
 func billingAccountOf(l *accounting.Line) string {
 	account := strings.ToLower(l.BillingAccount)
+	if account != "" && l.BillingMonth != "" {
+		account += " (" + l.BillingMonth + ")"
+	}
 	if len(account) > billing.MaxLabel || !utf8.ValidString(l.BillingAccount) || strings.ContainsFunc(account, unicode.IsControl) {
 		return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(account)))
 	}
@@ -66,17 +73,20 @@ type cloudBill struct {
 	// first and last are when its first and last rows end. They leave out corrections, which are dated in an earlier
 	// bill's period without repeating that bill.
 	first, last int64
+	// start is when its first row starts.
+	start int64
 	// hasStart has a key for each earlier row that ends before first. It is set if a new row starts in the same way.
 	hasStart map[slot]bool
 }
 
 func newCloudBill() cloudBill {
-	return cloudBill{accounts: make(map[string]bool), first: math.MaxInt64, hasStart: make(map[slot]bool)}
+	return cloudBill{accounts: make(map[string]bool), first: math.MaxInt64, start: math.MaxInt64, hasStart: make(map[slot]bool)}
 }
 
 func (b *cloudBill) add(l *accounting.Line) {
 	b.accounts[billingAccountOf(l)] = true
 	if !l.IsCorrection {
+		b.start = min(b.start, cmp.Or(l.Record.StartUnixNanos, l.Record.EndUnixNanos))
 		b.first, b.last = min(b.first, l.Record.EndUnixNanos), max(b.last, l.Record.EndUnixNanos)
 	}
 }
@@ -104,5 +114,7 @@ func (b *cloudBill) sharedAccount(earlier *pb.UsageImport) string {
 
 // isOfOtherAccounts reports whether an earlier import is known to have none of the bill's accounts.
 func (b *cloudBill) isOfOtherAccounts(earlier *pb.UsageImport) bool {
-	return len(b.accounts) > 0 && len(earlier.GetBillingAccounts()) > 0 && b.sharedAccount(earlier) == ""
+	kept := len(earlier.GetBillingAccounts())
+	areAllKnown := 0 < kept && kept < billing.MaxBillingAccounts
+	return len(b.accounts) > 0 && areAllKnown && b.sharedAccount(earlier) == ""
 }

@@ -1,7 +1,6 @@
 package usage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -86,7 +85,7 @@ type earlierRow struct {
 // comparison has what a file and the earlier imports say about the same period.
 type comparison struct {
 	source string
-	// first and last are when the file's first and last rows end. For a cloud's bill, first is when the first row starts.
+	// first and last are when the file's first and last rows end.
 	first, last int64
 	// bill is empty unless the file has billing accounts.
 	bill cloudBill
@@ -142,7 +141,6 @@ func (diff *comparison) addToPeriod(l *accounting.Line) {
 	diff.source = r.Source
 	diff.first, diff.last = min(diff.first, r.EndUnixNanos), max(diff.last, r.EndUnixNanos)
 	if l.BillingAccount != "" {
-		diff.first = min(diff.first, cmp.Or(r.StartUnixNanos, r.EndUnixNanos))
 		diff.bill.add(l)
 	}
 }
@@ -188,7 +186,7 @@ func (diff *comparison) readEarlierRows(ctx context.Context, c *client.Client, r
 			return err
 		}
 		for _, r := range page.Records {
-			if r.EndUnixNanos < diff.first {
+			if r.EndUnixNanos < min(diff.first, diff.bill.start) {
 				return nil
 			}
 			if r.ImportName == "" || r.Source != diff.source || !contentID().MatchString(r.Id) {
@@ -263,6 +261,9 @@ func (diff *comparison) overlaps() []*overlap {
 	byName := make(map[string]*overlap)
 	for _, id := range slices.Sorted(maps.Keys(diff.earlier)) {
 		row := diff.earlier[id]
+		if row.end < diff.first && !diff.bill.covers(row.slot) {
+			continue // it was only read because a long row of the bill could have continued it
+		}
 		o := byName[row.importName]
 		if o == nil {
 			o = &overlap{name: row.importName, missingAt: make(map[slot]int), missingWith: make(map[charge]int)}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"acquired/cmd/acquired/importer/accounting"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -40,5 +41,26 @@ func TestARowIsMissingAtTheStartOfAFile(t *testing.T) {
 		if got := diff.findVersions().wouldChargeTwice(); got != isChanged {
 			t.Errorf("%s is a changed version: got %t, want %t", file, got, isChanged)
 		}
+	}
+}
+
+// The latest rows of a bill include a monthly fee, which starts before the rows that they leave out.
+func TestALongRowDoesNotExtendABillBackwards(t *testing.T) {
+	diff := newComparison()
+	diff.imports["earlier"] = &pb.UsageImport{BillingAccounts: []string{"b1"}}
+	for _, r := range bookings(t, "lab,2,a lab,3,b") {
+		at := slot{project: r.Project, start: r.StartUnixNanos, end: r.EndUnixNanos}
+		diff.earlier[r.Id] = &earlierRow{charge: charge{slot: at}, importName: "earlier"}
+	}
+	fee := &pb.UsageRecord{Id: "fee", Project: "lab", StartUnixNanos: 1, EndUnixNanos: 4}
+	file := append(bookings(t, "lab,3,b lab,4,c"), fee)
+	for _, r := range file {
+		diff.addToPeriod(&accounting.Line{Record: r, BillingAccount: "b1"})
+	}
+	for _, r := range file {
+		diff.addRow(r, nil)
+	}
+	if diff.findVersions().wouldChargeTwice() {
+		t.Error("got a changed version, want a file that continues the import")
 	}
 }

@@ -72,6 +72,8 @@ type Line struct {
 	SlurmTask string
 	// BillingAccount is the account at the cloud provider that a FOCUS row belongs to, or "".
 	BillingAccount string
+	// BillingMonth is the month in which a FOCUS row's billing period starts, such as "2027-01", or "".
+	BillingMonth string
 	// IsCorrection is set for a FOCUS row that adds to or subtracts from a bill that was already sent.
 	IsCorrection bool
 	Err          error

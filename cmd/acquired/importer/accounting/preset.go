@@ -126,6 +126,9 @@ func (m *mapping) convertFOCUS(r row) Line {
 	if account := r.get("billingaccountid"); !isNull(account) {
 		l.BillingAccount = account
 	}
+	if start, err := m.parseTime(r.get("billingperiodstart")); err == nil && start != 0 {
+		l.BillingMonth = time.Unix(0, start).UTC().Format("2006-01")
+	}
 	l.IsCorrection = strings.EqualFold(r.get("chargeclass"), "correction")
 	return l
 }
