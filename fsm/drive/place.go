@@ -58,8 +58,8 @@ func (a *Access) mayReadFormerFolder(d *drive, entry *item) bool {
 	return a.checkPermission(command.Admin, d.path) == nil
 }
 
-// isFolderElsewhere reports whether the folder of an entry in d's trash is now in a drive other than d and the
-// destination of a restore. The entry's former path then no longer has the rules that protect it.
+// isFolderElsewhere reports whether the folder of an entry in d's trash is gone, or in a drive other than d and
+// the destination of a restore. The entry's former path then no longer has the rules that protect it.
 func isFolderElsewhere(r kv.Reader, entry *item, d, destination *drive) bool {
 	for range maxDepth + 1 {
 		if entry.removal.folder == none {
@@ -67,16 +67,14 @@ func isFolderElsewhere(r kv.Reader, entry *item, d, destination *drive) bool {
 		}
 		folder, present, exists := findItem(r, entry.removal.folder)
 		switch {
-		case !exists:
-			return false
-		case present.root != d.root && present.root != destination.root:
+		case !exists, present.root != d.root && present.root != destination.root:
 			return true
 		case !folder.inTrash():
 			return false
 		}
 		entry = &folder[1]
 	}
-	return false
+	return true
 }
 
 // driveOfReplacement returns the replacedIn of an older version, and none for any other id. The read is not metered,

@@ -128,6 +128,17 @@ func TestARestoreDoesNotGuessWhereAMovedFolderBelongs(t *testing.T) {
 	}
 }
 
+func TestARestoreDoesNotGuessWhereADeletedFolderBelonged(t *testing.T) {
+	const file = staff + "/2026/pay"
+	w := newWorldWithVault(t, system.Format)
+	w.put(w.rosa, file, "1")
+	w.does(w.mia, rm(file), mv(staff, vault+"/staff"))
+	fsmtest.Must(w.mia, drive.Remove, &pb.RemoveDriveRequest{Path: vault, Purge: true})
+	w.pass(1)
+	w.want("to its former path", do(w.mia, restore(file, "")), fault.Conflict, "say where to restore it")
+	w.does(w.mia, restore(file, run7+"/back"))
+}
+
 func TestReorganisingKeepsTrashAndHistory(t *testing.T) {
 	const other = "/drive/physics/other"
 	w := newWorld(t)

@@ -2167,7 +2167,7 @@ type RestoreFile struct {
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	// The entry of the trash. Empty is the one that was last removed from the path.
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	// Empty is where it was. It is required if the entry's folder has moved to another drive.
+	// Empty is where it was. It is required if the entry's folder has moved to another drive, or is gone.
 	To            string `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
