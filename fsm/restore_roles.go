@@ -52,6 +52,9 @@ func addRevivedRoles(list *accessList, r *command.Restore, restored kv.Reader, h
 		switch {
 		case currentEnd != 0 && (savedEnd == 0 || savedEnd > currentEnd):
 			item.Command, item.Note = nil, "was to end at "+calendar.Format(currentEnd)
+			if isMembership(saved.Role) {
+				item.Command = []string{"project", "member", "change", string(tree.ProjectOf(saved.Role)), string(holder.Path), "--end", calendar.Format(currentEnd)}
+			}
 		case currentRoles[i].Start > max(saved.Start, now):
 			item.Command, item.Note = nil, "was to start at "+calendar.Format(currentRoles[i].Start)
 		default:
@@ -61,10 +64,13 @@ func addRevivedRoles(list *accessList, r *command.Restore, restored kv.Reader, h
 	}
 }
 
+func isMembership(role path.Path) bool {
+	return tree.ProjectRoles.Covers(role) && role.Base() == tree.MemberRole
+}
+
 // endOfRole returns when a holder loses a role, or 0 for never. A project keeps the end of a membership itself.
 func endOfRole(r kv.Reader, holder path.Path, applied identity.AppliedRole) int64 {
-	isMembership := tree.ProjectRoles.Covers(applied.Role) && applied.Role.Base() == tree.MemberRole
-	if !isMembership {
+	if !isMembership(applied.Role) {
 		return applied.End
 	}
 	end := project.MembershipEnd(r, holder, tree.ProjectOf(applied.Role))

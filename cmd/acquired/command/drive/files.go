@@ -214,7 +214,7 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 		res, err := c.Drive.Op(once, &pb.DriveOpRequest{Steps: []*pb.FileStep{step}, KeepShares: keepShares})
 		err = hintKeepShares(err)
 		if errors.Is(err, fault.NotFound) && id == "" {
-			err = cli.WithHint(err, "find its id with acquired drive trash DRIVE, also in an outer drive, and run acquired drive restore DRIVE --id ID")
+			err = cli.WithHint(err, "find its id with acquired drive trash DRIVE, also in an outer drive, and run acquired drive restore DRIVE --id ID; if it is not listed, ask a manager")
 		}
 		if errors.Is(err, fault.Exists) {
 			err = cli.WithHint(err, "restore it under another name with --to PATH")
