@@ -281,6 +281,11 @@ func completeChangedPayer(v *visit, vs values, m proto.Message) error {
 		req.StartUnixNanos = 0
 	}
 	vs[storedFirstDayValue], vs[storedBudgetValue] = day(stored.FromUnixNanos), stored.Most
+	if changesBudget {
+		// A bill is no longer overdue once the new budget can pay it. A failed lookup only shortens the answer.
+		overdue, _ := v.overdueBills(vs["project"])
+		vs[storedDebtValue] = billing.PayableDebt(overdue, stored.Asset, stored.Resources)
+	}
 	return nil
 }
 
@@ -288,6 +293,7 @@ func completeChangedPayer(v *visit, vs values, m proto.Message) error {
 const (
 	storedFirstDayValue = "stored first day"
 	storedBudgetValue   = "stored budget"
+	storedDebtValue     = "stored debt"
 )
 
 // nextPayer returns the first payer that starts after p and shares a resource with it, or nil. own is sorted by start.
@@ -319,11 +325,8 @@ func changedPayerAnswer(v *visit, vs values, m proto.Message) (done string, warn
 	if firstDay := day(payer.FromUnixNanos); firstDay != vs[storedFirstDayValue] {
 		done += " Its first day is now " + firstDay + ", but the new budget also applies to its earlier usage."
 	}
-	if isHigherBudget(payer.Most, vs[storedBudgetValue]) && vs["start"] == "" {
-		overdue, _ := v.overdueBills(vs["project"])
-		if billing.PayableDebt(overdue, payer.Asset, payer.Resources) != "" {
-			done += " Debts that the old budget caused are paid with the next hourly payment (daily for closed months), as far as the funds go."
-		}
+	if isHigherBudget(payer.Most, vs[storedBudgetValue]) && vs["start"] == "" && vs[storedDebtValue] != "" {
+		done += " Debts that the old budget caused are paid with the next hourly payment (daily for closed months), as far as the funds go."
 	}
 	return done, warnings
 }
