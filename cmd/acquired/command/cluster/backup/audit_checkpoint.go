@@ -199,7 +199,8 @@ func (a *AuditArchive) Prune(ctx context.Context, untilUnixNanos int64) (files u
 	if err != nil {
 		return 0, err
 	}
-	// The oldest goes first, and a locked file ends the run, so that the next run can still follow the chain to the rest.
+	// The oldest goes first, and a file that cannot even be hidden ends the run, so that the next run can still follow
+	// the chain to it.
 	for _, name := range slices.Backward(own) {
 		err := a.destination.remove(ctx, name)
 		if err == nil {
@@ -210,7 +211,7 @@ func (a *AuditArchive) Prune(ctx context.Context, untilUnixNanos int64) (files u
 			return files, err
 		}
 		refusal = cmp.Or(refusal, err)
-		if blob.IsLocked(err) {
+		if !blob.IsHidden(err) {
 			break
 		}
 	}

@@ -29,6 +29,9 @@ const (
 	stallTimeout = 10 * time.Minute
 )
 
+// errSnapshot wraps the errors with which the cluster fails to provide a backup's content.
+var errSnapshot = errors.New("cannot save a snapshot")
+
 // Schedule says how to back up one cluster.
 type Schedule struct {
 	Cluster string
@@ -92,7 +95,7 @@ func (s *Schedule) Once(ctx context.Context) (string, error) {
 		savedIndex <- index
 		// Wrap the error, because a destination would mistake a bare io.EOF or io.ErrUnexpectedEOF for the end of the backup.
 		if err != nil {
-			err = fmt.Errorf("cannot save a snapshot: %w", err)
+			err = fmt.Errorf("%w: %w", errSnapshot, err)
 		}
 		pipeWriter.CloseWithError(err)
 	}()

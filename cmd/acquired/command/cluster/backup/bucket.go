@@ -82,7 +82,7 @@ func (c idleTimeoutConn) Write(p []byte) (int, error) {
 
 // bucketError keeps the command line from taking a bucket's failure for the cluster's, and giving advice about nodes.
 func bucketError(err error) error {
-	if errors.Is(err, fault.Unavailable) {
+	if errors.Is(err, fault.Unavailable) && !errors.Is(err, errSnapshot) {
 		return errors.New(err.Error())
 	}
 	return err

@@ -5,12 +5,18 @@ package backup
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -19,6 +25,7 @@ import (
 	"acquired/client"
 	"acquired/jepsen/estate"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/files/blob"
 	"acquired/server/servertest"
 )
@@ -29,6 +36,7 @@ type lockingBucket struct {
 	t     *testing.T
 	name  string
 	admin *minio.Client
+	store *estate.Server
 }
 
 func newLockingBucket(t *testing.T, store *estate.Server, name string) *lockingBucket {
@@ -36,7 +44,22 @@ func newLockingBucket(t *testing.T, store *estate.Server, name string) *lockingB
 	admin := must(minio.New(strings.TrimPrefix(endpoint, "http://"), &minio.Options{Creds: credentials.NewStaticV4(id, secret, ""), Region: "us-east-1"}))
 	must(0, admin.MakeBucket(t.Context(), name, minio.MakeBucketOptions{ObjectLocking: true}))
 	to := must(newBucket("s3://"+name+"/site", endpoint, "us-east-1", id, secret, func(warning string) { t.Error(warning) }))
-	return &lockingBucket{to, t, name, admin}
+	return &lockingBucket{to, t, name, admin, store}
+}
+
+// refusingToDelete returns the same destination behind a gateway that refuses every deletion of one file.
+func (b *lockingBucket) refusingToDelete(file string) Destination {
+	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(b.store.Getenv("S3"))))
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete && strings.Contains(r.URL.Path, file) {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	b.t.Cleanup(gateway.Close)
+	id, secret := b.store.Getenv("AWS_ACCESS_KEY_ID"), b.store.Getenv("AWS_SECRET_ACCESS_KEY")
+	return must(newBucket("s3://"+b.name+"/site", gateway.URL, "us-east-1", id, secret, func(warning string) { b.t.Error(warning) }))
 }
 
 func (b *lockingBucket) hold(file string, status minio.LegalHoldStatus) {
@@ -96,6 +119,11 @@ func testRetentionInBucket(t *testing.T, operator *client.Client, b *lockingBuck
 	must(0, s.deleteOutdated(ctx, saved))
 	b.wantStored("", kept, hiddenRecent, saved)
 
+	outage := fmt.Errorf("%w: %w", errSnapshot, fault.Unserved(fault.Definite, "no node answers"))
+	if err := b.put(ctx, "unfinished", iotest.ErrReader(outage)); !errors.Is(err, fault.Unavailable) {
+		t.Errorf("an outage of the cluster has lost its kind: %v", err)
+	}
+
 	const public = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::backups/*"}]}`
 	must(0, b.admin.SetBucketPolicy(ctx, b.name, public))
 	if _, err := s.Once(ctx); !blob.IsPublic(err) {
@@ -116,6 +144,12 @@ func testPruneInBucket(t *testing.T, operator *client.Client, b *lockingBucket) 
 		files = append(files, auditFile(end()))
 	}
 	prune := func() (uint64, error) { return must(OpenAudit(ctx, api, b, end())).Prune(ctx, math.MaxInt64) }
+
+	// The newer files lead to one that the bucket keeps, so they stay too.
+	if _, err := must(OpenAudit(ctx, api, b.refusingToDelete(files[0]), end())).Prune(ctx, math.MaxInt64); err == nil {
+		t.Fatal("pruned a file that cannot be deleted")
+	}
+	b.wantStored("audit-", files...)
 
 	b.hold(files[1], minio.LegalHoldEnabled)
 	for range 2 {
