@@ -269,12 +269,15 @@ func TestUploadTestOfABucket(t *testing.T) {
 	}
 
 	var writes atomic.Int32
+	isTestUpload := func(r *http.Request) bool { // the privacy check writes at the same time
+		return r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/probe/acquired-upload-")
+	}
 	for _, c := range []struct {
 		refuses func(*http.Request) bool
 		want    string
 	}{
 		{func(r *http.Request) bool { return r.Method == http.MethodPut && r.Header.Get("Content-Md5") == "" }, "403"},
-		{func(r *http.Request) bool { return r.Method == http.MethodPut && writes.Add(1) == 1 }, "^$"},
+		{func(r *http.Request) bool { return isTestUpload(r) && writes.Add(1) == 1 }, "^$"},
 		{func(r *http.Request) bool { return r.Method == http.MethodDelete }, `^the test object probe/\S+ could not be deleted`},
 	} {
 		s.failWith(noFault)
