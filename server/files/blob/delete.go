@@ -49,9 +49,6 @@ func whyKept(err error) string {
 // IsKept reports whether a service works, but has refused to delete an object or one of its versions.
 func IsKept(err error) bool { return whyKept(err) != "" }
 
-// IsLocked reports whether an object is kept because of its own lock, and not for a lack of permissions.
-func IsLocked(err error) bool { return whyKept(err) == keptLocked }
-
 // IsHidden reports whether an object is kept only as an older version, so that its key is free.
 func IsHidden(err error) bool { return whyKept(err) == keptHidden }
 
@@ -112,7 +109,10 @@ func (s *S3) deleteKey(ctx context.Context, key string, state versioning) error 
 func (s *S3) deleteCurrent(ctx context.Context, key string) error {
 	ctx = context.WithValue(ctx, markerFlag{}, &s.markers.areSeen)
 	err := s.core.RemoveObject(ctx, s.config.Bucket, s.config.Prefix+key, minio.RemoveObjectOptions{})
-	if response := minio.ToErrorResponse(err); isRefusal(err) && response.StatusCode != http.StatusNotFound {
+	response := minio.ToErrorResponse(err)
+	isRefused := isRefusal(err) && response.StatusCode != http.StatusNotFound
+	s.markers.wasRefused.Store(isRefused)
+	if isRefused {
 		return fault.Conflict.New("store %s refuses to delete %s (%d %.60s): its access key needs s3:DeleteObject",
 			s.config.Name, key, response.StatusCode, response.Code).With(detailKept, keptUndeletable)
 	}
@@ -123,6 +123,8 @@ func (s *S3) deleteCurrent(ctx context.Context, key string) error {
 type markerEvidence struct {
 	// areSeen is set once a deletion has only hidden its object.
 	areSeen atomic.Bool
+	// wasRefused is set if the latest plain deletion was refused. A test object would then stay, and prove nothing.
+	wasRefused atomic.Bool
 
 	mu       sync.Mutex
 	isTested bool
@@ -227,7 +229,7 @@ func (s *S3) errHidden(permission string) error {
 
 // IgnoreKeptVersions is for deleting test objects, whose versions hold no data and may stay.
 func IgnoreKeptVersions(err error) error {
-	if IsLocked(err) || IsHidden(err) {
+	if whyKept(err) == keptLocked || IsHidden(err) {
 		return nil
 	}
 	return err

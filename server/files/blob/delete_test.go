@@ -241,6 +241,17 @@ func testLimitedDeletion(t *testing.T, kind string, server *estate.Server) {
 		}
 	})
 
+	t.Run("a key that may only add objects leaves no second test object", func(t *testing.T) {
+		s := newBucket(t, server, "blind-add-only", minio.MakeBucketOptions{})
+		limited := without(server, s, append([]string{mayAsk, mayDelete, "s3:DeleteObject"}, blind...)...)
+		wantPrivate(t, limited)
+		_, err := limited.ListHidden(t.Context(), "")
+		wantKind(t, "list hidden objects", err, "")
+		if left := keysOf(t, s, "", ""); len(left) != 1 {
+			t.Errorf("the bucket has %q, want only the object of the privacy check", left)
+		}
+	})
+
 	t.Run("a key that cannot delete", func(t *testing.T) {
 		for _, s := range []*S3{newBucket(t, server, "add-only", minio.MakeBucketOptions{}), newVersionedBucket(t, server, "add-versions")} {
 			put(t, s, "a", []byte("a"))

@@ -93,6 +93,8 @@ func (s *S3) ListHidden(ctx context.Context, prefix string) (keys []string, err 
 	options := minio.ListObjectsOptions{Prefix: s.config.Prefix + prefix, Recursive: true, WithVersions: true}
 	for version := range s.core.ListObjectsIter(ctx, s.config.Bucket, options) {
 		switch {
+		case isRefusal(version.Err) && state == versioningUnknown && s.markers.wasRefused.Load():
+			return nil, nil // a key that may not delete has hidden nothing
 		case isRefusal(version.Err) && state == versioningUnknown:
 			if leaves, err := s.leavesMarkers(ctx); err != nil || !leaves {
 				return nil, err
