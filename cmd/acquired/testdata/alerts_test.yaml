@@ -183,6 +183,22 @@ tests:
             exp_annotations:
               summary: A scrub of hpc found damaged files in the last week.
               runbook: docs/connect/buckets.md#check-the-files
+  - name: AcquiredDeletionsRefused
+    interval: 30m
+    input_series:
+      - series: 'acquired_store_objects_total{job="hpc",instance="node1",result="kept"}'
+        values: '0+1x60'
+      - series: 'acquired_store_objects_total{job="once",instance="node1",result="kept"}'
+        values: '0 1x60'
+    alert_rule_test:
+      - {alertname: AcquiredDeletionsRefused, eval_time: 24h}
+      - alertname: AcquiredDeletionsRefused
+        eval_time: 27h
+        exp_alerts:
+          - exp_labels: {job: hpc, severity: warning}
+            exp_annotations:
+              summary: A store of hpc keeps refusing to delete garbage. The log of the leader says why.
+              runbook: docs/reference/bucket-checks.md#deletion
   - name: AcquiredTaskFailing
     interval: 1m
     input_series:

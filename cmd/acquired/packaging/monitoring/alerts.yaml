@@ -190,6 +190,14 @@ groups:
         annotations:
           summary: A scrub of {{ $labels.job }} found damaged files in the last week.
           runbook: docs/connect/buckets.md#check-the-files
+      - alert: AcquiredDeletionsRefused
+        # A refused deletion is retried at least daily. Silence this if your buckets lock objects on purpose.
+        expr: sum by (job) (increase(acquired_store_objects_total{result="kept"}[25h])) > 0
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: A store of {{ $labels.job }} keeps refusing to delete garbage. The log of the leader says why.
+          runbook: docs/reference/bucket-checks.md#deletion
       - alert: AcquiredTaskFailing
         expr: sum by (job, task) (increase(acquired_task_failures_total[30m])) > 0
         for: 1h
