@@ -116,7 +116,7 @@ func (n comparedNode) hasOtherRules() bool {
 // other state. hasMore is set if those nodes have grants, denials, two-person rules or security levels.
 func unsharedRules(state, other kv.Reader, p, otherPath path.Path, now int64) (clauses []tree.Clause, hasMore bool) {
 	for above := range p.Ancestors() {
-		if locateName(state, other, above).Covers(otherPath) {
+		if same := locateNode(state, other, tree.RefTo(state, above)); same != "" && same.Covers(otherPath) {
 			continue
 		}
 		clauses = append(clauses, tree.Clauses(state, above)...)
