@@ -112,13 +112,13 @@ func (s *site) fails(pattern, input string, args ...string) {
 }
 
 // withFlags adds flags to a command, and replaces the values of those that it has already. A flag with an empty value is left out.
-func withFlags(command []string, flags ...string) []string {
-	command = slices.Clone(command)
+func withFlags(defaults []string, flags ...string) []string {
+	command := slices.Clone(defaults)
 	for i := 0; i < len(flags); i++ {
 		at := slices.Index(command, flags[i])
 		hasValue := i+1 < len(flags) && !strings.HasPrefix(flags[i+1], "--")
 		switch {
-		case at < 0 || !hasValue || !strings.HasPrefix(flags[i], "--"):
+		case at < 0 || !slices.Contains(defaults, flags[i]) || !hasValue || !strings.HasPrefix(flags[i], "--"):
 			command = append(command, flags[i])
 		case flags[i+1] == "":
 			command, i = slices.Delete(command, at, at+2), i+1
