@@ -92,7 +92,7 @@ table readers_after <<'END'
 visitor_gets_a_role_for_a_week | ada ben cy eve | role grant /role/member /user/@/eve --end +7d
 revoked_role_ends_access       | ada            | acl clause /data/@ --op Read --to /role/@/lab | role revoke /role/@/lab /user/@/ben
 renamed_user_keeps_access      | ada benno cy   | acl mv /user/@/ben benno
-reused_login_inherits_nothing  | ada cy         | user rm /user/@/ben | user add @/ben
+reused_login_inherits_nothing  | ada cy         | user rm /user/@/ben | user add /user/@/ben
 allow_admits_a_second_group    | ada ben cy     | acl clause /data/@ --op Read --to /role/@/lab | acl allow /data/@ --op Read --to /role/@/trained --to /role/member
 grant_admits_a_visitor         | ada ben cy eve | permission grant /data/@ --op Read --to /user/@/eve --end +7d
 grant_does_not_waive_training  | ada cy         | acl clause /data/@ --op Read --to /role/@/trained | permission grant /data/@/set --op Read --to /role/@/lab

@@ -106,8 +106,10 @@ booked=$YEAR-03
 
 # import_bookings FLAG... imports standard input for the example's resource.
 import_bookings() {
+	local zone=UTC
+	case "$*" in *--time-zone*) zone= ;; esac
 	acquired usage import - --format table --resource "/resource/$EXAMPLE" --plan basic --cluster "$EXAMPLE" --history --charge \
-		--time-zone UTC --map account=Lab,end=Date "$@"
+		${zone:+--time-zone "$zone"} --map account=Lab,end=Date "$@"
 }
 
 # write_bookings ROWS prints a sheet. Rows without a header get Lab, Date and Hours.
