@@ -124,8 +124,8 @@ func valuesIn(r kv.Reader, nodeID uint64, month int64) func(field uint64) string
 	return func(field uint64) string { return history.textIn(month, field, own.text(field)) }
 }
 
-// DepartmentIn returns the department of a project at the end of a month, or else that of its nearest ancestor that had
-// one.
+// DepartmentIn returns the department of a project at the end of a month. A project without one inherits its nearest
+// ancestor's.
 func DepartmentIn(r kv.Reader, ref tree.Ref, month int64) string {
 	department := valuesIn(r, ref.NodeID, month)(departmentField)
 	if department != "" || ref.Find(r) == nil || !tree.IsProject(ref.Path.Parent()) {

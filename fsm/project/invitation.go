@@ -162,8 +162,8 @@ func (p *project) invite(tx *command.Tx, address string, end int64, isDated bool
 	return next
 }
 
-// keepEndOf gives an invitation without a date the end of the one that it replaces, but never more than its own inviter
-// may grant.
+// keepEndOf copies the end date of the replaced invitation to an undated one. It never exceeds the new inviter's
+// own end date.
 func (inv *invitation) keepEndOf(earlier invitation) {
 	inv.undated = earlier.undated
 	if outlasts(inv.end, earlier.end) {

@@ -2433,7 +2433,7 @@ type Disabling struct {
 	// The identity source that did it.
 	Source string `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Set if the only reason is a lack of logins. The user's public links then keep working, and a login enables the user.
+	// Set if the only reason is a lack of logins. The user's public links then still serve their files, and a login enables the user.
 	Idle          bool `protobuf:"varint,5,opt,name=idle,proto3" json:"idle,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

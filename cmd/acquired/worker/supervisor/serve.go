@@ -100,7 +100,7 @@ func runJob(req request, worker control, limits *cgroup) (result Result, err err
 	if req.Job.MergeStderr {
 		files = []*os.File{files[0], files[1], files[1]}
 	}
-	killsBefore := limits.memoryKills() // the cgroup may be that of the previous job
+	killsBefore := limits.memoryKills() // the previous job may have used the same cgroup
 	begin := time.Now()
 	if pid, err := start(&req.Job, files, limits); err != nil {
 		result.StartError = err.Error()

@@ -162,7 +162,7 @@ type removal struct {
 }
 
 // removeAll deletes backups that are sorted newest first. It starts with the oldest, whose locks end first. After half
-// of maxRefusals it continues in random order, so that a few long locks cannot shield the other backups for ever.
+// of maxRefusals it continues in random order, so that a few long locks cannot keep the other backups from being deleted.
 func (r *removal) removeAll(ctx context.Context, from Destination, backups []stored) {
 	refusals := 0
 	for len(backups) > 0 && refusals < maxRefusals {
