@@ -110,49 +110,61 @@ type followStream struct {
 // run returns nil if the caller has left its loop.
 func (f *follower) run(ctx context.Context) error {
 	for {
-		stream, err := f.connect(ctx)
+		opened := followStream{first: new(pb.FollowResponse)}
+		var err error
+		opened.stream, err = f.client.openFollowed(ctx, pb.Live_Follow_FullMethodName, &pb.Live_ServiceDesc.Streams[0], !f.hasAnswer, f.request, opened.first)
 		if err != nil {
 			return err
 		}
-		err = f.relay(stream)
-		// If the credential has expired, the next stream has a new one, or is refused at once.
-		mayResume := isRetryable(err) || errors.Is(err, fault.Unauthenticated)
-		if !mayResume {
-			return err
+		err = f.relay(opened)
+		if err == nil {
+			return nil
 		}
-		if !f.client.pause(ctx, max(initialBackoff, retryDelay(err))) {
-			return f.client.giveUpError(ctx, err)
+		if err := f.client.pauseToResume(ctx, err); err != nil {
+			return err
 		}
 	}
 }
 
-// connect tries one node after another until one answers.
-func (f *follower) connect(ctx context.Context) (opened followStream, err error) {
-	c := f.client
-	m, err := methodOf(pb.Live_Follow_FullMethodName)
+// openFollowed tries one node after another until one sends the first answer of a stream. Only the first stream of an
+// iteration gives up after Config.Timeout.
+func (c *Client) openFollowed(ctx context.Context, method string, description *grpc.StreamDesc, isFirst bool, request, answer proto.Message) (opened *stream, err error) {
+	m, err := methodOf(method)
 	if err != nil {
-		return opened, err
+		return nil, err
 	}
 	if level, _ := c.readOf(ctx, m); level == Any {
 		ctx = WithRead(ctx, Seen)
 	}
 	waiting := ctx
-	if !f.hasAnswer {
+	if isFirst {
 		limited, cancel := c.withDefaultTimeout(ctx)
 		defer cancel()
 		waiting = limited
 	}
 	ctx, err = c.withCallHeaders(ctx, m)
 	if err != nil {
-		return opened, err
+		return nil, err
 	}
-	opener := streamOpener{client: c, ctx: ctx, method: m, description: &pb.Live_ServiceDesc.Streams[0]}
-	opened.first = new(pb.FollowResponse)
+	opener := streamOpener{client: c, ctx: ctx, method: m, description: description}
 	err = c.retry(waiting, "", extendableTimeout, func(attempt context.Context, n *node) (err error) {
-		opened.stream, err = opener.openAndAsk(attempt, n, f.request, opened.first)
+		opened, err = opener.openAndAsk(attempt, n, request, answer)
 		return err
 	})
 	return opened, err
+}
+
+// pauseToResume waits before a stream that failed with err is opened again. It returns an error if that is pointless.
+func (c *Client) pauseToResume(ctx context.Context, err error) error {
+	// If the credential has expired, the next stream has a new one, or is refused at once.
+	mayResume := isRetryable(err) || errors.Is(err, fault.Unauthenticated)
+	if !mayResume {
+		return err
+	}
+	if !c.pause(ctx, max(initialBackoff, retryDelay(err))) {
+		return c.giveUpError(ctx, err)
+	}
+	return nil
 }
 
 // relay yields the answers of a stream until it fails. It returns nil if the caller has left its loop.

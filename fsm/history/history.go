@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -35,6 +36,9 @@ const (
 
 	defaultDays = 3660
 	maxDays     = 36_500
+	// The feed of changes has its own retention.
+	defaultFeedDays = 7
+	maxFeedDays     = 366
 	// maxGaps is how many gaps from rebuilds are remembered. When one more is added, the start of the history moves
 	// past the oldest gap.
 	maxGaps = 100
@@ -53,6 +57,8 @@ type head struct {
 	// there is none.
 	oldest, last kv.Moment
 	gaps         []gap
+	// feedDays is the retention of the feed of changes, or 0 for the default. Since format 11.
+	feedDays uint32
 }
 
 // gap is a period that the history does not cover: the time between a backup and the rebuild of a cluster from that
@@ -63,7 +69,11 @@ func (g *gap) fields(f kv.Fields) kv.Fields { return f.Int(&g.from, &g.until) }
 
 func (h *head) fields(f kv.Fields) kv.Fields {
 	f = f.Int(&h.start).Bool(&h.fromEmpty).Uint32(&h.days).With(h.oldest.Fields, h.last.Fields)
-	return kv.List(f, &h.gaps, maxGaps, (*gap).fields)
+	f = kv.List(f, &h.gaps, maxGaps, (*gap).fields)
+	if f.End(h.feedDays == 0) {
+		return f
+	}
+	return f.Uint32(&h.feedDays)
 }
 
 const theHead = kv.StringKey("head")
@@ -80,6 +90,14 @@ func Retention(r kv.Reader) int64 {
 	h, _ := heads.Get(r, theHead)
 	return int64(cmp.Or(h.days, defaultDays)) * calendar.Day
 }
+
+// FeedRetention returns how long the feed of changes is kept, in nanoseconds.
+func FeedRetention(r kv.Reader) int64 {
+	h, _ := heads.Get(r, theHead)
+	return int64(h.feedDaysOrDefault()) * calendar.Day
+}
+
+func (h *head) feedDaysOrDefault() uint32 { return cmp.Or(h.feedDays, defaultFeedDays) }
 
 // earliest returns the earliest log time that can be asked about.
 func (h *head) earliest(now int64) int64 { return max(h.start, h.horizon(now)) }
@@ -186,7 +204,7 @@ func status(v *command.ReadView, _ *pb.HistoryStatusRequest) (*pb.HistoryStatus,
 	if !ok {
 		return &pb.HistoryStatus{}, nil
 	}
-	res := &pb.HistoryStatus{StartUnixNanos: h.earliest(v.Time), RetentionDays: h.days}
+	res := &pb.HistoryStatus{StartUnixNanos: h.earliest(v.Time), RetentionDays: h.days, FeedRetentionDays: h.feedDaysOrDefault()}
 	for _, g := range h.gaps {
 		res.Gaps = append(res.Gaps, &pb.HistoryPeriod{FromUnixNanos: g.from, UntilUnixNanos: g.until})
 	}
@@ -194,7 +212,10 @@ func status(v *command.ReadView, _ *pb.HistoryStatusRequest) (*pb.HistoryStatus,
 }
 
 func maySetRetention(_ kv.Reader, req *pb.SetHistoryRetentionRequest) ([]command.Need, error) {
-	if req.Days < 1 || req.Days > maxDays {
+	if req.FeedDays > maxFeedDays {
+		return nil, fault.Invalid.New("invalid retention of %d days for the feed of changes: it must be 1 to %d days", req.FeedDays, maxFeedDays)
+	}
+	if req.Days == 0 && req.FeedDays == 0 || req.Days > maxDays {
 		return nil, fault.Invalid.New("invalid retention of %d days: it must be 1 to %d days", req.Days, maxDays)
 	}
 	return []command.Need{{Operation: command.Admin, Path: path.Root}}, nil
@@ -205,14 +226,27 @@ func setRetention(tx *command.Tx, req *pb.SetHistoryRetentionRequest) (*pb.SetHi
 	if !ok {
 		return nil, errNoHistory()
 	}
-	tx.Note(&command.Note{What: fmt.Sprintf("end the retention of %d days", h.days)})
-	h.days = req.Days
+	if req.Days != 0 {
+		tx.Note(&command.Note{What: fmt.Sprintf("end the retention of %d days", h.days)})
+		h.days = req.Days
+	}
+	if req.FeedDays != 0 {
+		tx.Note(&command.Note{What: fmt.Sprintf("end the feed's retention of %d days", h.feedDaysOrDefault())})
+		h.feedDays = req.FeedDays
+	}
 	heads.Put(tx.Tx, h)
 	return &pb.SetHistoryRetentionResponse{Index: tx.Index}, nil
 }
 
 func noteSetRetention(req *pb.SetHistoryRetentionRequest) *command.Note {
-	return &command.Note{What: fmt.Sprintf("keep the history of permissions for %d days", req.Days), Accounts: []path.Path{path.Root}}
+	var parts []string
+	if req.Days != 0 || req.FeedDays == 0 {
+		parts = append(parts, fmt.Sprintf("the history of permissions for %d days", req.Days))
+	}
+	if req.FeedDays != 0 {
+		parts = append(parts, fmt.Sprintf("the feed of changes for %d days", req.FeedDays))
+	}
+	return &command.Note{What: "keep " + strings.Join(parts, " and "), Accounts: []path.Path{path.Root}}
 }
 
 func errNoHistory() error {

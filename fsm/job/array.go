@@ -348,12 +348,18 @@ func (a *array) outcome() (result outcome, reason string) {
 // shownState returns the state that users see. For an array, it is the first of running, ready and
 // waiting that one of its tasks has.
 func (j *record) shownState(r kv.Reader) state {
-	if j.isArray() {
-		a := mustArray(r, j.id)
-		for _, s := range []state{running, ready} {
-			if a.tasks[s] > 0 {
-				return s
-			}
+	if !j.isArray() {
+		return j.state
+	}
+	a := mustArray(r, j.id)
+	return j.stateWith(&a)
+}
+
+// stateWith is shownState for a given array, which is nil for any other job.
+func (j *record) stateWith(a *array) state {
+	for _, s := range []state{running, ready} {
+		if a != nil && a.tasks[s] > 0 {
+			return s
 		}
 	}
 	return j.state

@@ -133,6 +133,15 @@ func describe(r kv.Reader, names *acl.Names, j *record, o *order, access jobAcce
 	return d
 }
 
+// describeInList returns a job as lists and the feed show it.
+func describeInList(v *command.ReadView, names *acl.Names, j *record, o *order, access jobAccess, cache *pageCache) *pb.JobDescription {
+	described := describe(v, names, j, o, access, cache)
+	if stuck, ok := j.findStuckRun(v); ok && access.status {
+		described.DiscardUnixNanos = &stuck.discardAt
+	}
+	return described
+}
+
 // describePayers returns the accounts that pay for the reservation, or nil unless there are several.
 func (rsv *reservation) describePayers(r kv.Reader, names *acl.Names) (payers []string) {
 	if accounts := rsv.accounts(r); len(accounts) > 1 {
@@ -360,11 +369,7 @@ func list(v *command.ReadView, req *pb.JobsRequest) (*pb.JobsResponse, error) {
 			// A filter must not reveal the status to a caller who may see only the costs.
 			visible := access.status || (access != jobAccess{} && !filtersByStatus)
 			if visible && j.isListedUnder(v, &o, req.Project, req.Payer) && (!onlyOwn || o.submitter.isCaller(v, &v.Caller)) {
-				described := describe(v, names, &j, &o, access, cache)
-				if stuck, ok := j.findStuckRun(v); ok && access.status {
-					described.DiscardUnixNanos = &stuck.discardAt
-				}
-				res.Jobs = append(res.Jobs, described)
+				res.Jobs = append(res.Jobs, describeInList(v, names, &j, &o, access, cache))
 			}
 		}
 		if len(res.Jobs) == limit || scanned == maxScanned {

@@ -90,9 +90,7 @@ func journal(v *command.ReadView, req *pb.JournalRequest) (*pb.JournalResponse, 
 			}
 			continue
 		}
-		described := describeEntry(v, names, &e, &debit, &credit)
-		described.DebitGone = filter.showsAsGone(&debit)
-		described.CreditGone = filter.showsAsGone(&credit)
+		described := describeInJournal(filter, names, &e, &debit, &credit)
 		size += proto.Size(described)
 		res.Entries = append(res.Entries, described)
 	}
@@ -122,6 +120,14 @@ func entriesAfter(r kv.Reader, after command.ID) iter.Seq[entry] {
 			}
 		}
 	}
+}
+
+// describeInJournal is describeEntry for an entry that has passed the filter. It also marks removed accounts.
+func describeInJournal(filter *accountFilter, names *redactor, e *entry, debit, credit *account) *pb.JournalEntry {
+	described := describeEntry(filter.v, names, e, debit, credit)
+	described.DebitGone = filter.showsAsGone(debit)
+	described.CreditGone = filter.showsAsGone(credit)
+	return described
 }
 
 // describeEntry converts an entry to its API message, redacted for the caller.

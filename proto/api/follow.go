@@ -27,6 +27,12 @@ func withoutPosition(response proto.Message) proto.Message {
 			journal.Cursor = ""
 			return journal
 		}
+	case *pb.FeedChangesResponse:
+		if original.Done {
+			page := proto.CloneOf(original)
+			page.Cursor = ""
+			return page
+		}
 	case *pb.AuditResponse:
 		audit := proto.CloneOf(original)
 		audit.ResumeCursor = ""

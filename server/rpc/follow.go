@@ -37,17 +37,24 @@ type liveService struct {
 
 // Follow sends the answer to a read whenever it changes.
 func (l *liveService) Follow(req *pb.FollowRequest, stream grpc.ServerStreamingServer[pb.FollowResponse]) error {
-	s := l.server
-	ctx, cancel := s.StreamContext(stream.Context())
-	defer cancel()
 	query, request, err := l.decode(req)
 	if err != nil {
 		return err
 	}
-	wantsProgress, err := WantsProgress(ctx)
+	wantsProgress, err := WantsProgress(stream.Context())
 	if err != nil {
 		return err
 	}
+	return l.server.serveFollower(stream.Context(), func(ctx context.Context, share *followerShare, changes *Subscription) error {
+		f := follower{server: l.server, query: query, request: request, stream: stream, share: share, changes: changes, wantsProgress: wantsProgress}
+		return f.run(ctx)
+	})
+}
+
+// serveFollower admits a stream that follows the state, and calls run with its share of the limits and a subscription.
+func (s *Server) serveFollower(streamCtx context.Context, run func(context.Context, *followerShare, *Subscription) error) error {
+	ctx, cancel := s.StreamContext(streamCtx)
+	defer cancel()
 	share, err := s.followers.join(call.Of(ctx).Caller.Principal)
 	if err != nil {
 		return err
@@ -62,10 +69,10 @@ func (l *liveService) Follow(req *pb.FollowRequest, stream grpc.ServerStreamingS
 	ctx = call.With(call.WithoutHold(ctx), &later)
 	ctx = trace.ContextWithSpanContext(ctx, trace.SpanContextFromContext(ctx)) // or every run would add a span to the trace
 
-	f := follower{server: s, query: query, request: request, stream: stream, share: share, changes: s.Subscribe(), wantsProgress: wantsProgress}
-	defer f.changes.Close()
-	err = f.run(ctx)
-	if errors.Is(stream.Context().Err(), context.Canceled) && !later.IsWaiting() && errors.Is(err, fault.Unavailable) {
+	changes := s.Subscribe()
+	defer changes.Close()
+	err = run(ctx, share, changes)
+	if errors.Is(streamCtx.Err(), context.Canceled) && !later.IsWaiting() && errors.Is(err, fault.Unavailable) {
 		return nil // the caller has left, which is the normal end and must not count as a failed call
 	}
 	return err
@@ -114,7 +121,7 @@ type follower struct {
 
 func (f *follower) run(ctx context.Context) error {
 	for {
-		if err := f.checkNode(ctx); err != nil {
+		if err := f.server.checkFollowedNode(ctx); err != nil {
 			return err
 		}
 		pause, err := f.answer(ctx)
@@ -128,10 +135,9 @@ func (f *follower) run(ctx context.Context) error {
 	}
 }
 
-// checkNode returns an error if the stream must end, or if the node may be missing writes. Silence must mean that the
-// answer is unchanged, so this applies at every read level.
-func (f *follower) checkNode(ctx context.Context) error {
-	s := f.server
+// checkFollowedNode returns an error if a stream must end, or if the node may be missing writes. Silence must mean that
+// the answer is unchanged, so this applies at every read level.
+func (s *Server) checkFollowedNode(ctx context.Context) error {
 	if err := s.CheckStream(ctx); err != nil {
 		return err
 	}

@@ -50,6 +50,8 @@ READS = {
     "drive/sign",
     "drive/shares",
     "drive/link",
+    "feed/changes",
+    "feed/follow",
     "history/check",
     "history/explain",
     "history/who-can",

@@ -289,6 +289,9 @@ func joinTexts(first string, later []string, separator string) string {
 // Entry holds counters that cover all commands of a log entry, including refused ones. Each entry starts
 // with the zero value.
 type Entry struct {
+	// MayHaveChangedSettings is set when an audit line with changes is written, and stays set if that is undone.
+	MayHaveChangedSettings bool
+
 	idsIssued  uint32 // by NewID
 	grownBytes int    // counted by Grow
 	expired    int    // counted by Expire

@@ -37,6 +37,10 @@ var calls = map[string]fitness{
 	"identity.whoami":       keepsToPaths,
 	"people.record_export":  reads,
 
+	// The feed refuses the kinds of changes whose own reads are not listed here.
+	"feed.changes": keepsToPaths,
+	"feed.follow":  reads | keepsToPaths,
+
 	"claim.limits":     keepsToPaths,
 	"project.describe": keepsToPaths,
 	"project.payers":   keepsToPaths,

@@ -1567,9 +1567,11 @@ type HistoryStatus struct {
 	StartUnixNanos int64  `protobuf:"varint,1,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
 	RetentionDays  uint32 `protobuf:"varint,2,opt,name=retention_days,json=retentionDays,proto3" json:"retention_days,omitempty"`
 	// Periods that are unknown, because the cluster was rebuilt from a backup.
-	Gaps          []*HistoryPeriod `protobuf:"bytes,3,rep,name=gaps,proto3" json:"gaps,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Gaps []*HistoryPeriod `protobuf:"bytes,3,rep,name=gaps,proto3" json:"gaps,omitempty"`
+	// For how many days the feed of changes is kept.
+	FeedRetentionDays uint32 `protobuf:"varint,4,opt,name=feed_retention_days,json=feedRetentionDays,proto3" json:"feed_retention_days,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *HistoryStatus) Reset() {
@@ -1623,10 +1625,19 @@ func (x *HistoryStatus) GetGaps() []*HistoryPeriod {
 	return nil
 }
 
+func (x *HistoryStatus) GetFeedRetentionDays() uint32 {
+	if x != nil {
+		return x.FeedRetentionDays
+	}
+	return 0
+}
+
 type SetHistoryRetentionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 36,500. The default is 3,660.
-	Days          uint32 `protobuf:"varint,1,opt,name=days,proto3" json:"days,omitempty"`
+	// For the history of permissions: 1 to 36,500. The default is 3,660. With feed_days, 0 leaves it unchanged.
+	Days uint32 `protobuf:"varint,1,opt,name=days,proto3" json:"days,omitempty"`
+	// For the feed of changes: 1 to 366. The default is 7, and 0 leaves it unchanged.
+	FeedDays      uint32 `protobuf:"varint,2,opt,name=feed_days,json=feedDays,proto3" json:"feed_days,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1664,6 +1675,13 @@ func (*SetHistoryRetentionRequest) Descriptor() ([]byte, []int) {
 func (x *SetHistoryRetentionRequest) GetDays() uint32 {
 	if x != nil {
 		return x.Days
+	}
+	return 0
+}
+
+func (x *SetHistoryRetentionRequest) GetFeedDays() uint32 {
+	if x != nil {
+		return x.FeedDays
 	}
 	return 0
 }
@@ -1856,13 +1874,15 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\n" +
 	"permission\x18\x0e \x01(\v2\x1c.acquired.v1.PermissionEntryB\x04\x80\xa6&\x01R\n" +
 	"permission\"\x16\n" +
-	"\x14HistoryStatusRequest\"\x90\x01\n" +
+	"\x14HistoryStatusRequest\"\xc0\x01\n" +
 	"\rHistoryStatus\x12(\n" +
 	"\x10start_unix_nanos\x18\x01 \x01(\x03R\x0estartUnixNanos\x12%\n" +
 	"\x0eretention_days\x18\x02 \x01(\rR\rretentionDays\x12.\n" +
-	"\x04gaps\x18\x03 \x03(\v2\x1a.acquired.v1.HistoryPeriodR\x04gaps\"0\n" +
+	"\x04gaps\x18\x03 \x03(\v2\x1a.acquired.v1.HistoryPeriodR\x04gaps\x12.\n" +
+	"\x13feed_retention_days\x18\x04 \x01(\rR\x11feedRetentionDays\"M\n" +
 	"\x1aSetHistoryRetentionRequest\x12\x12\n" +
-	"\x04days\x18\x01 \x01(\rR\x04days\"3\n" +
+	"\x04days\x18\x01 \x01(\rR\x04days\x12\x1b\n" +
+	"\tfeed_days\x18\x02 \x01(\rR\bfeedDays\"3\n" +
 	"\x1bSetHistoryRetentionResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index2\x9a\x05\n" +
 	"\aHistory\x12K\n" +

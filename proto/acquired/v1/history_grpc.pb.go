@@ -61,8 +61,8 @@ type HistoryClient interface {
 	Review(ctx context.Context, in *AccessReviewRequest, opts ...grpc.CallOption) (*AccessReviewResponse, error)
 	// Status returns the time that the history covers. Requires no permission, and is not audited.
 	Status(ctx context.Context, in *HistoryStatusRequest, opts ...grpc.CallOption) (*HistoryStatus, error)
-	// SetRetention sets how long history is kept. Older history is deleted for good. Requires Admin
-	// on "/".
+	// SetRetention sets how long history and the feed of changes are kept. What is older is deleted for
+	// good. Requires Admin on "/".
 	SetRetention(ctx context.Context, in *SetHistoryRetentionRequest, opts ...grpc.CallOption) (*SetHistoryRetentionResponse, error)
 }
 
@@ -186,8 +186,8 @@ type HistoryServer interface {
 	Review(context.Context, *AccessReviewRequest) (*AccessReviewResponse, error)
 	// Status returns the time that the history covers. Requires no permission, and is not audited.
 	Status(context.Context, *HistoryStatusRequest) (*HistoryStatus, error)
-	// SetRetention sets how long history is kept. Older history is deleted for good. Requires Admin
-	// on "/".
+	// SetRetention sets how long history and the feed of changes are kept. What is older is deleted for
+	// good. Requires Admin on "/".
 	SetRetention(context.Context, *SetHistoryRetentionRequest) (*SetHistoryRetentionResponse, error)
 	mustEmbedUnimplementedHistoryServer()
 }

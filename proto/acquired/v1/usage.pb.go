@@ -2459,7 +2459,9 @@ type CountedUsage struct {
 	// For a sale: the id of the user's access key, if the user presented one, or a token obtained with one.
 	// It is "~hidden" unless the caller is that user, has Admin on the user, has Meter or Admin on the
 	// resource, or is an auditor.
-	AccessKey     string `protobuf:"bytes,21,opt,name=access_key,json=accessKey,proto3" json:"access_key,omitempty"`
+	AccessKey string `protobuf:"bytes,21,opt,name=access_key,json=accessKey,proto3" json:"access_key,omitempty"`
+	// Identifies the record in the feed of changes. A record that is corrected or moved gets a new key.
+	Key           string `protobuf:"bytes,22,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2637,6 +2639,13 @@ func (x *CountedUsage) GetImportName() string {
 func (x *CountedUsage) GetAccessKey() string {
 	if x != nil {
 		return x.AccessKey
+	}
+	return ""
+}
+
+func (x *CountedUsage) GetKey() string {
+	if x != nil {
+		return x.Key
 	}
 	return ""
 }
@@ -3135,7 +3144,7 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x06voided\x18\b \x01(\bR\x06voided\"c\n" +
 	"\x14UsageRecordsResponse\x123\n" +
 	"\arecords\x18\x01 \x03(\v2\x19.acquired.v1.CountedUsageR\arecords\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xab\x05\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xc3\x05\n" +
 	"\fCountedUsage\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -3163,7 +3172,8 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\vimport_name\x18\x14 \x01(\tB\x04\x80\xa6&\x01R\n" +
 	"importName\x12#\n" +
 	"\n" +
-	"access_key\x18\x15 \x01(\tB\x04\x80\xa6&\x01R\taccessKey\"^\n" +
+	"access_key\x18\x15 \x01(\tB\x04\x80\xa6&\x01R\taccessKey\x12\x16\n" +
+	"\x03key\x18\x16 \x01(\tB\x04\x80\xa6&\x01R\x03key\"^\n" +
 	"\x12FailedUsageRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x16\n" +

@@ -219,6 +219,15 @@ func ImportOf(v *command.ReadView, r *bill.Record) (name string, isCallers bool)
 	return imp.key.name, isCallers && !identity.LimitsOf(v, &v.Caller).HasPaths()
 }
 
+// ImporterOf returns the NodeID of the principal whose import counted a record, or 0.
+func ImporterOf(r kv.Reader, record *bill.Record) uint64 {
+	if record.Origin.ID == (command.ID{}) {
+		return 0
+	}
+	imp, _ := imports.Get(r, record.Origin.ID)
+	return imp.by.NodeID
+}
+
 func maySeeImports(_ kv.Reader, req *pb.UsageImportsRequest) ([]command.Need, error) {
 	_, badLimit := command.Lines(req.Limit)
 	_, badCursor := schema.DecodeCursor(req.Cursor, (*command.ID).Fields)

@@ -58,6 +58,9 @@ var (
 		func(r bill.Record, add func(schema.NodeID)) { add(schema.NodeID(r.Seen.Resource)) })
 )
 
+// VoidedRecords returns the table of voided records, for reading.
+func VoidedRecords() *kv.Table[bill.RecordKey, bill.Record] { return voided }
+
 // maxSearched is how many records of a resource are searched for an id whose source is unknown.
 const maxSearched = 100_000
 

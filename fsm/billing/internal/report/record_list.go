@@ -52,9 +52,7 @@ func listRecords(v *command.ReadView, req *pb.UsageRecordsRequest) (*pb.UsageRec
 		after.End = cmp.Or(req.UntilUnixNanos, schema.MaxTime)
 	}
 	res := &pb.UsageRecordsResponse{}
-	names := acl.NamesFor(v, &v.Caller, v.Time)
-	keys := meter.KeyNamesFor(v)
-	history := acl.HistoryFor(v)
+	viewer := newRecordViewer(v)
 	examined := 0
 	for r := range scope.Records(v, req, after) {
 		if len(res.Records) == limit || examined == schema.MaxReadPerPage {
@@ -63,18 +61,14 @@ func listRecords(v *command.ReadView, req *pb.UsageRecordsRequest) (*pb.UsageRec
 		}
 		examined++
 		after = r.Key
-		s, _ := bill.AllSeries.Get(v, r.Series)
+		s := viewer.seriesOf(r.Series)
 		if req.Voided && req.Id != "" && (r.ID != req.Id || req.Source != "" && r.Source != req.Source) {
 			continue
 		}
-		isInResource := scope.Resource == "" || s.ResourcePath == scope.Resource
-		importName, isCallersImport := meter.ImportOf(v, &r)
-		// A record is visible to callers who may read its project or resource, and to the caller who sent or imported it.
-		if isInResource && (s.IsReadable(history, s.PlanKey()) || r.SentByCaller(v) || isCallersImport) {
-			shown := r.Describe(v, &s, names)
-			shown.ImportName = importName
-			shown.AccessKey = keys.OfRecord(&r, &s)
-			shown.VoidedBy = past.AuthorAt(v, names, r.Void.By, r.Void.When)
+		if scope.Resource != "" && s.ResourcePath != scope.Resource {
+			continue
+		}
+		if shown := viewer.show(&r, s); shown != nil {
 			res.Records = append(res.Records, shown)
 		}
 	}
@@ -87,6 +81,48 @@ func listRecords(v *command.ReadView, req *pb.UsageRecordsRequest) (*pb.UsageRec
 		}
 	}
 	return res, nil
+}
+
+// A recordViewer shows records to the caller of one query.
+type recordViewer struct {
+	v       *command.ReadView
+	names   *acl.Names
+	keys    *meter.KeyNames
+	history *acl.History
+	series  map[bill.SeriesID]*bill.Series
+}
+
+func newRecordViewer(v *command.ReadView) *recordViewer {
+	return &recordViewer{
+		v: v, names: acl.NamesFor(v, &v.Caller, v.Time), keys: meter.KeyNamesFor(v), history: acl.HistoryFor(v),
+		series: make(map[bill.SeriesID]*bill.Series),
+	}
+}
+
+// seriesOf returns a series, which is empty if it does not exist.
+func (viewer *recordViewer) seriesOf(id bill.SeriesID) *bill.Series {
+	if known := viewer.series[id]; known != nil {
+		return known
+	}
+	s, _ := bill.AllSeries.Get(viewer.v, id)
+	viewer.series[id] = &s
+	return &s
+}
+
+// show returns a record of a series, or nil if it is hidden. A record is visible to callers who may read its project or
+// resource, and to the caller who sent or imported it.
+func (viewer *recordViewer) show(r *bill.Record, s *bill.Series) *pb.CountedUsage {
+	v := viewer.v
+	importName, isCallersImport := meter.ImportOf(v, r)
+	if !s.IsReadable(viewer.history, s.PlanKey()) && !r.SentByCaller(v) && !isCallersImport {
+		return nil
+	}
+	shown := r.Describe(v, s, viewer.names)
+	shown.Key = r.Key.ID.String()
+	shown.ImportName = importName
+	shown.AccessKey = viewer.keys.OfRecord(r, s)
+	shown.VoidedBy = past.AuthorAt(v, viewer.names, r.Void.By, r.Void.When)
+	return shown
 }
 
 func maySeeFailed(_ kv.Reader, req *pb.FailedUsageRequest) ([]command.Need, error) {
