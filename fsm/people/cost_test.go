@@ -2,6 +2,7 @@ package people_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"acquired/fsm/core/command"
@@ -75,4 +76,59 @@ func TestLookupsFollowChanges(t *testing.T) {
 		}
 		m.Restart()
 	}
+}
+
+func searchLogins(t *testing.T, v *command.ReadView, text string) (logins []string) {
+	t.Helper()
+	answer, err := people.Search.Ask(v, &pb.SearchPeopleRequest{Text: text})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range answer.(*pb.SearchPeopleResponse).People {
+		logins = append(logins, p.Login)
+	}
+	return logins
+}
+
+// It is not parallel, because all machines of a process share the cache.
+func TestRepeatedSearchReadsNoOtherUsers(t *testing.T) {
+	m, _, _ := newUniversity(t)
+	search := func(v *command.ReadView) {
+		if got := searchLogins(t, v, "muller"); !slices.Equal(got, []string{"jm"}) {
+			t.Errorf("got %q, want jm", got)
+		}
+	}
+	workOf(m, search)
+	before := workOf(m, search)
+	for n := range 100 {
+		m.Leaf(path.Path(fmt.Sprint("/user/uni/other", n)))
+	}
+	workOf(m, search)
+	m.Leaf("/data/elsewhere")
+	if got := workOf(m, search); got > before {
+		t.Errorf("got %d units of work with 100 more users, want at most %d", got, before)
+	}
+}
+
+func TestSearchFollowsChanges(t *testing.T) {
+	m, _, _ := newUniversity(t)
+	want := func(text string, logins ...string) {
+		t.Helper()
+		workOf(m, func(v *command.ReadView) {
+			if got := searchLogins(t, v, text); !slices.Equal(got, logins) {
+				t.Errorf("search %q: got %q, want %q", text, got, logins)
+			}
+		})
+	}
+	want("novak", "tomas")
+	fsmtest.Must(m.Operator, notify.SetContact, &pb.SetContactRequest{Principal: "/user/uni/jm", DisplayName: new("Jörg Novák")})
+	want("novak", "jm", "tomas")
+	m.Change(&pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: "/user/uni/jm", Name: "joerg"}}})
+	want("novak", "joerg", "tomas")
+	m.Leaf("/user/uni/novak")
+	want("novak", "joerg", "novak", "tomas")
+	m.Remove("/user/uni/tomas")
+	want("novak", "joerg", "novak")
+	m.Restart()
+	want("novak", "joerg", "novak")
 }

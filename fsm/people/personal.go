@@ -7,7 +7,7 @@ import (
 )
 
 // Personal exports and deletes a person's acceptance of the terms of use.
-var Personal = &personal.Hook{Rules: []personal.TableRule{
+var Personal = &personal.Hook{EndStep: forgetSearchTexts, Rules: []personal.TableRule{
 	personal.Named("terms of use", termsTable),
 	personal.For(acceptances, personal.Rule[acceptance]{
 		Kind: "terms of use",

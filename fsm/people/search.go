@@ -49,7 +49,7 @@ func search(v *command.ReadView, req *pb.SearchPeopleRequest) (*pb.SearchPeopleR
 	}
 	d, words := directoryFor(v), wordsOf(req.Text)
 	res := &pb.SearchPeopleResponse{Selected: req.Selector != ""}
-	for u := range d.users(selection.Filter(v, tree.Subtree(v, under, after), under, after)) {
+	for u := range d.users(selection.Filter(v, candidates(v.View, words, under, after), under, after)) {
 		if req.Disabled && !identity.Disabled(v, u.path) || !d.contains(u, words) || !d.sees(u.path) {
 			continue
 		}

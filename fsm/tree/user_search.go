@@ -30,6 +30,31 @@ var usersByAddress = kv.NewSearchIndex(&Schema, texts, "tree/user_by_address", f
 	return terms
 })
 
+// usersByContact is never scanned. Its terms change with a user's names and addresses, and so does its stamp.
+var usersByContact = kv.NewSearchIndex(&Schema, texts, "tree/user_by_contact", func(t *nodeTexts) []uint32 {
+	if !Users.Covers(t.path) {
+		return nil
+	}
+	var contact []byte
+	for _, text := range t.all {
+		if text.Tag == personal.TagName || text.Tag == personal.TagAddress {
+			contact = append(append(contact, text.Text...), 0)
+		}
+	}
+	if contact == nil {
+		return nil
+	}
+	return []uint32{crc32.ChecksumIEEE(contact)}
+})
+
+// A UsersStamp validates a cache of the paths, display names and addresses below Users.
+type UsersStamp struct{ paths, contacts uint64 }
+
+// StampUsers returns a stamp that changes elsewhere in the tree leave as it is.
+func StampUsers(v *kv.View) UsersStamp {
+	return UsersStamp{paths: usersByName.Stamp(v), contacts: usersByContact.Stamp(v)}
+}
+
 func caselessTerm(text string) uint32 { return crc32.ChecksumIEEE([]byte(strings.ToLower(text))) }
 
 // UsersWithName yields at least the nodes below Users whose last segment is name, in any letter case.

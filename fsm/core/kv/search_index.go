@@ -37,6 +37,9 @@ func (x *SearchIndex[V]) Scan(v *View, term uint32) iter.Seq[V] {
 	return indexValues[V](x.x.scanTerm(v, AppendUint32Key(x.x.t.newKey(), term), nil, false))
 }
 
+// Stamp is like Table.Stamp, but changes only when a record's terms do.
+func (x *SearchIndex[V]) Stamp(v *View) uint64 { return x.x.t.stamp(v) }
+
 // update changes only the entries that differ, because a record can have hundreds, and no budget limits this work.
 // before is nil for an insert, and after for a delete.
 func (x *searchIndex) update(tx *Tx, key string, before, after any) {
