@@ -377,7 +377,7 @@ func (im *importer) createProject(ctx context.Context, project string, coordinat
 	}
 	err = im.ensurePrincipal(ctx, manager)
 	if err == nil && !im.DryRun {
-		err = imported.CreateProject(ctx, im.client, &pb.CreateProjectRequest{Path: project, Manager: manager})
+		err = imported.CreateProject(ctx, im.client.Project, &pb.CreateProjectRequest{Path: project, Manager: manager})
 	}
 	if err != nil {
 		return err

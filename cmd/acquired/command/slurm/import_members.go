@@ -161,7 +161,7 @@ func (im *importer) whyLeftOut(ctx context.Context, result *importedAccount, pri
 func (im *importer) addMember(ctx context.Context, project, principal string) error {
 	err := im.ensurePrincipal(ctx, principal)
 	if err == nil && !im.DryRun {
-		err = imported.AddMember(ctx, im.client, &pb.AddMemberRequest{Project: project, Principal: principal})
+		err = imported.AddMember(ctx, im.client.Project, &pb.AddMemberRequest{Project: project, Principal: principal})
 	}
 	if err == nil {
 		im.recordAccess(principal, project)

@@ -13,16 +13,16 @@ import (
 )
 
 // CreateProject creates a project whose manager's membership is marked as imported.
-func CreateProject(ctx context.Context, c *client.Client, req *pb.CreateProjectRequest) error {
+func CreateProject(ctx context.Context, projects pb.ProjectClient, req *pb.CreateProjectRequest) error {
 	req.Imported, req.Quiet = true, true
-	_, err := c.Project.Create(ctx, req)
+	_, err := projects.Create(ctx, req)
 	return err
 }
 
 // AddMember adds a membership that is marked as imported. An existing one stays as it is.
-func AddMember(ctx context.Context, c *client.Client, req *pb.AddMemberRequest) error {
+func AddMember(ctx context.Context, projects pb.ProjectClient, req *pb.AddMemberRequest) error {
 	req.Imported, req.Quiet = true, true
-	_, err := c.Project.AddMember(ctx, req)
+	_, err := projects.AddMember(ctx, req)
 	if errors.Is(err, fault.Exists) {
 		return nil
 	}

@@ -78,9 +78,9 @@ func (p *planner) compareMember(r row, proj *project, user *pb.Person, deputy bo
 		detail += " until " + lastDay.Format(time.DateOnly)
 	}
 	existing := proj.members[user.Path]
-	add := func(ctx context.Context) (err error) {
+	add := func(ctx context.Context, projects pb.ProjectClient) (err error) {
 		if existing == nil {
-			err = imported.AddMember(ctx, p.client, &pb.AddMemberRequest{Project: proj.path, Principal: user.Path, EndUnixNanos: end})
+			err = imported.AddMember(ctx, projects, &pb.AddMemberRequest{Project: proj.path, Principal: user.Path, EndUnixNanos: end})
 		}
 		return err
 	}
@@ -93,14 +93,14 @@ func (p *planner) compareMember(r row, proj *project, user *pb.Person, deputy bo
 		return Outcome{Result: skipped, Detail: user.Login + " has left the directory's group for " + proj.path}
 	case existing == nil && !deputy:
 		proj.joining = append(proj.joining, user.Path)
-		return Outcome{Result: toChange, Detail: detail, write: add}
+		return Outcome{Result: toChange, Detail: detail, addition: add}
 	case deputy && !isDeputy(existing) && (existing == nil || !p.Update):
 		proj.joining = append(proj.joining, user.Path)
-		return Outcome{Result: toChange, Detail: detail + " as a deputy", write: func(ctx context.Context) error {
-			if err := add(ctx); err != nil { // ChangeMember would add the member too, but would send an e-mail
+		return Outcome{Result: toChange, Detail: detail + " as a deputy", addition: func(ctx context.Context, projects pb.ProjectClient) error {
+			if err := add(ctx, projects); err != nil { // ChangeMember would add the member too, but would send an e-mail
 				return err
 			}
-			_, err := p.client.Project.ChangeMember(ctx, &pb.ChangeMemberRequest{Project: proj.path, Principal: user.Path, Deputy: new(true)})
+			_, err := projects.ChangeMember(ctx, &pb.ChangeMemberRequest{Project: proj.path, Principal: user.Path, Deputy: new(true)})
 			return err
 		}}
 	}

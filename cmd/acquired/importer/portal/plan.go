@@ -64,8 +64,11 @@ type Outcome struct {
 	Result string `json:"result"`
 	Detail string `json:"detail"`
 
-	write   func(context.Context) error
-	differs bool
+	// A row that changes something has either write or addition. An addition needs no response, so it can be
+	// part of a transaction.
+	write    func(context.Context) error
+	addition func(context.Context, pb.ProjectClient) error
+	differs  bool
 }
 
 // Differs reports whether the row is skipped only for lack of Config.Update.
@@ -94,6 +97,7 @@ type Plan struct {
 	// starts are the writes that set where each connector begins to charge.
 	starts []func(context.Context) error
 	now    time.Time
+	client *client.Client
 }
 
 // Differences returns what Config.Update would also change.
@@ -141,27 +145,6 @@ func (p *Plan) Settled(ctx context.Context, c *client.Client, config Config) (*P
 	return p, nil
 }
 
-// Apply makes the changes, and stops at the first error.
-func (p *Plan) Apply(ctx context.Context) error {
-	for _, start := range p.starts {
-		if err := start(ctx); err != nil {
-			return err
-		}
-	}
-	done := 0
-	for _, o := range p.Rows {
-		if o.write == nil {
-			continue
-		}
-		if err := o.write(ctx); err != nil {
-			err = fmt.Errorf("%s: %s: %w", o.Place(), o.Detail, err)
-			return cli.WithHint(err, "%d of %d changes were made; to continue, run the same command again", done, p.Count(toChange))
-		}
-		done++
-	}
-	return nil
-}
-
 func (p *Plan) addEffects(subject string, effects *pb.MembershipEffects) {
 	if text := person.DescribeEffects(effects); text != "" {
 		p.Effects = append(p.Effects, subject+": "+text)
@@ -172,7 +155,6 @@ func (p *Plan) addEffects(subject string, effects *pb.MembershipEffects) {
 type planner struct {
 	Config
 	Plan
-	client    *client.Client
 	fields    []*pb.ProjectFieldDefinition
 	people    map[string]*pb.PersonMatch
 	names     *unixname.Index
@@ -205,8 +187,7 @@ type planner struct {
 func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error) {
 	p := &planner{
 		Config:         config,
-		Plan:           Plan{now: time.Now()},
-		client:         c,
+		Plan:           Plan{now: time.Now(), client: c},
 		people:         make(map[string]*pb.PersonMatch),
 		projects:       make(map[string]*project),
 		seen:           make(map[string]int),

@@ -91,7 +91,7 @@ func (p *planner) applyChange(ctx context.Context, req *pb.ChangeProjectRequest)
 		return err
 	}
 	if req.Manager != "" && p.projects[req.Path].members[req.Manager] == nil { // Change would add the member too, but not as imported
-		if err := imported.AddMember(ctx, p.client, &pb.AddMemberRequest{Project: req.Path, Principal: req.Manager}); err != nil {
+		if err := imported.AddMember(ctx, p.client.Project, &pb.AddMemberRequest{Project: req.Path, Principal: req.Manager}); err != nil {
 			return err
 		}
 	}

@@ -198,12 +198,13 @@ func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
 	if err := errors.Join(append(problems, p.checkPlace(ctx, name))...); err != nil {
 		return Outcome{}, err
 	}
-	return Outcome{Result: toChange, Detail: fmt.Sprintf("create %s, managed by %s", name, manager.Login), write: func(ctx context.Context) error {
+	create := func(ctx context.Context, projects pb.ProjectClient) error {
 		if err := p.ensurePlaceholder(ctx, req.Manager); err != nil {
 			return err
 		}
-		return imported.CreateProject(ctx, p.client, req)
-	}}, nil
+		return imported.CreateProject(ctx, projects, req)
+	}
+	return Outcome{Result: toChange, Detail: fmt.Sprintf("create %s, managed by %s", name, manager.Login), addition: create}, nil
 }
 
 // ensurePlaceholder creates the principal PlaceholderManager, if it is the given manager.
