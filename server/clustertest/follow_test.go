@@ -156,6 +156,19 @@ func TestFollowSendsOnlyChanges(t *testing.T) {
 	})
 }
 
+func TestAFollowerHearsOfAWriteAtOnce(t *testing.T) {
+	testFollowing(t, servertest.Options{Configure: withHTTP}, func(t *testing.T, s *followSite) {
+		f := s.streamAt(followerOf(t, s.Cluster, s.Operator()))
+		want := []string{"0.00"}
+		for payments := 1; payments <= 3; payments++ {
+			s.payOne("/account/a")
+			want = append(want, fmt.Sprintf("%d.00", payments))
+			f.wantBalances(t, served, want...)
+			wait(t, time.Second)
+		}
+	})
+}
+
 func TestFollowEndsWithAccess(t *testing.T) {
 	for name, test := range map[string]struct {
 		revoke func(*followSite)

@@ -18,6 +18,8 @@ type Subscription struct {
 	server  *Server
 	watcher *kv.Watcher
 	woken   signal
+	// stopAsking undoes Store.WantCommitsAtOnce.
+	stopAsking func()
 	// hasTimedOut is set if the last Wait ended without a wake-up, and nothing was read since.
 	hasTimedOut bool
 }
@@ -25,11 +27,14 @@ type Subscription struct {
 // Subscribe returns a subscription that has read nothing yet. Close it after use.
 func (s *Server) Subscribe() *Subscription {
 	woken := newSignal()
-	return &Subscription{server: s, watcher: s.store.Watchers().Add(woken.raise), woken: woken}
+	return &Subscription{server: s, watcher: s.store.Watchers().Add(woken.raise), woken: woken, stopAsking: s.store.WantCommitsAtOnce()}
 }
 
 // Close ends the subscription.
-func (s *Subscription) Close() { s.watcher.Close() }
+func (s *Subscription) Close() {
+	s.stopAsking()
+	s.watcher.Close()
+}
 
 // IncludeAccessChanges also wakes the subscriber whenever command.ReadView.AccessChanged advances.
 func (s *Subscription) IncludeAccessChanges() { s.watcher.Listen() }

@@ -67,6 +67,9 @@ func (s *Store) hello() *statev1.HelloResponse {
 }
 
 func (p *peerService) ReadIndex(ctx context.Context, req *statev1.ReadIndexRequest) (*statev1.ReadIndexResponse, error) {
+	if req.AfterIndex != 0 {
+		return p.store.appliedAfter(ctx, req.AfterIndex)
+	}
 	return p.store.leaderReadIndex(ctx, call.Of(ctx).Node, req.Term)
 }
 

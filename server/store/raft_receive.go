@@ -67,6 +67,7 @@ func (r *receiver) run() {
 			case *raft.AppendEntriesRequest:
 				if r.correctAppend(request) {
 					r.commitBeforeAppending(request)
+					r.store.asker.noteEntries(request.Entries)
 					r.deliver(rpc)
 				} else { // A last index of zero sends the leader back to the start of its log.
 					header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}

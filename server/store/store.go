@@ -50,6 +50,7 @@ type Store struct {
 
 	acknowledged acknowledgedMark
 	hint         commitHint
+	asker        commitAsker
 	held         *heldCalls
 
 	ownDisk        atomic.Pointer[ownDisk] // nil until the directory has joined
@@ -117,6 +118,7 @@ func New(config Config, node call.Lifetime) *Store {
 		connClosed: make(chan struct{}, 1),
 	}
 	s.hint.due = make(chan struct{}, 1)
+	s.asker.arrived = make(chan struct{}, 1)
 	s.held = newHeldCalls(config.Limits)
 	s.site = newSiteState()
 	s.membership = limit.NewSlowLock()
@@ -357,6 +359,7 @@ func (s *Store) startRaft(bootstrap bool) error {
 	s.raft.Store(r)
 	go transport.run() // not in s.running, because Raft needs its messages until it has shut down
 	s.running.Go(s.syncCommitMark)
+	s.running.Go(s.askForCommits)
 	s.running.Go(s.watchAge)
 	s.running.Go(s.watchMembers)
 	s.running.Go(func() { s.watchLeadership(r.LeaderCh()) })

@@ -626,7 +626,10 @@ func (x *HelloResponse) GetHasDiskKey() bool {
 type ReadIndexRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The caller's term, read after its client's request arrived.
-	Term          uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	Term uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	// If set, the caller only wants to hear that this entry is committed. The leader waits briefly until it has
+	// applied it, and asks no quorum, so the answer must not serve a read. Releases before format 11 answer at once.
+	AfterIndex    uint64 `protobuf:"varint,2,opt,name=after_index,json=afterIndex,proto3" json:"after_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -664,6 +667,13 @@ func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
 func (x *ReadIndexRequest) GetTerm() uint64 {
 	if x != nil {
 		return x.Term
+	}
+	return 0
+}
+
+func (x *ReadIndexRequest) GetAfterIndex() uint64 {
+	if x != nil {
+		return x.AfterIndex
 	}
 	return 0
 }
@@ -1461,9 +1471,11 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\fhas_disk_key\x18d \x01(\bH\x01R\n" +
 	"hasDiskKey\x88\x01\x01B\x13\n" +
 	"\x11_age_millisecondsB\x0f\n" +
-	"\r_has_disk_key\"&\n" +
+	"\r_has_disk_key\"G\n" +
 	"\x10ReadIndexRequest\x12\x12\n" +
-	"\x04term\x18\x01 \x01(\x04R\x04term\"=\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x1f\n" +
+	"\vafter_index\x18\x02 \x01(\x04R\n" +
+	"afterIndex\"=\n" +
 	"\x11ReadIndexResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\"\x14\n" +
