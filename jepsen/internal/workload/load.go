@@ -38,7 +38,7 @@ type Workload struct {
 
 // All returns a new instance of every workload.
 func All() []Workload {
-	return []Workload{ledger(), access(), identity(), projects(), claims(), usage(), jobs(), requests(), notifications(), allocations(), drives(), sales(), transactions(), followers(), counter()}
+	return []Workload{ledger(), access(), identity(), projects(), claims(), usage(), jobs(), requests(), notifications(), allocations(), drives(), sales(), transactions(), followers(), counter(), feed()}
 }
 
 // Each workload has this many processes. Readers are separate, so that reads continue while writers

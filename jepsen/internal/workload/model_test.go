@@ -256,12 +256,22 @@ func counterSteps() []step {
 	}
 }
 
+func feedSteps() []step {
+	balance := func(amount string) answer { return ok(&pb.BalanceResponse{Balance: amount}) }
+	return []step{
+		{"", transfers(pay(source, shownTenant.account(), "3")), accepted, insufficient},
+		{"", transfers(pay(source, hiddenTenant.account(), "4")), accepted, insufficient},
+		{"", &pb.BalanceRequest{}, balance("3"), balance("7")},
+		{"", &pb.VoidUsageRequest{}, accepted, conflict},
+	}
+}
+
 func TestModels(t *testing.T) {
 	histories := map[string][]step{
 		"ledger": ledgerSteps(), "access": accessSteps(), "identity": identitySteps(), "projects": projectSteps(), "transactions": transactionSteps(),
 		"claims": claimSteps(), "usage": usageSteps(), "jobs": jobSteps(), "requests": requestSteps(),
 		"notifications": notificationSteps(), "allocations": allocationSteps(), "drives": driveSteps(), "sales": salesSteps(),
-		"followers": followerSteps(), "counter": counterSteps(),
+		"followers": followerSteps(), "counter": counterSteps(), "feed": feedSteps(),
 	}
 	for i, w := range All() {
 		if len(histories[w.Name]) == 0 {
