@@ -32,7 +32,7 @@ func listDestinations(v *command.ReadView, _ *pb.DestinationsRequest) (*pb.Desti
 		}
 		res.Destinations = append(res.Destinations, &pb.NotificationDestination{
 			Name: d.Name, Address: d.Address, From: d.From, Events: d.Events, Error: d.Error, RetryUnixNanos: d.retryAt,
-			Pending: d.Pending, Failed: d.Failed, Delivered: d.Delivered, Dropped: d.Dropped,
+			Pending: d.Pending, Failed: d.Failed, Delivered: d.Delivered, Dropped: d.Dropped, Changes: d.Changes, Cursor: d.Cursor,
 		})
 	}
 	return res, nil

@@ -33,7 +33,7 @@ func backoff(failures uint32) int64 {
 
 // Due returns up to n messages that are due by the log time now. It skips messages that a restore has put on hold.
 func (d *Destination) Due(r kv.Reader, now int64, n int) []Message {
-	if d.Pending == 0 || now < d.retryAt {
+	if d.Pending == 0 || d.IsPaused(now) {
 		return nil
 	}
 	from := position{queue: d.queue}
@@ -83,6 +83,11 @@ func recordDeliveries(tx *command.Tx, req *statev1.RecordDeliveriesRequest) (*st
 		if current || result.Outcome == statev1.Delivery_DELIVERED {
 			d.record(tx, result)
 		}
+	}
+	if current && req.Cursor != "" { // newer settings may have another cursor, or more kinds
+		d.setCursor(tx, req.Cursor)
+		d.Delivered += uint64(req.Changes)
+		d.endBackoff()
 	}
 	if current && req.Error != "" {
 		d.failures++

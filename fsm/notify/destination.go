@@ -43,6 +43,9 @@ type Destination struct {
 	Pending, Failed, Delivered, Dropped uint64
 	// Error says why the destination could not be reached. The next delivery clears it.
 	Error string
+	// Cursor is where a webhook for changes continues in the feed. It was stored at the log time cursorTime.
+	Cursor     string
+	cursorTime int64
 
 	// queue identifies the queue of pending messages. The queue of failed messages is queue+1.
 	queue uint64
@@ -58,6 +61,8 @@ type Settings struct {
 	From, TLS, Username string
 	SealedPassword, CA  []byte
 	Events              []string
+	// Changes are kinds of the feed.
+	Changes []string
 }
 
 // optional returns the settings that a put could leave out. Those of a webhook have the same names as the mail server's.
@@ -67,7 +72,11 @@ func (s *Settings) optional() *pb.PutMailServerRequest {
 
 func (d *Destination) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&d.Name, &d.Address, &d.From, &d.TLS, &d.Username, &d.Error).Bytes(&d.SealedPassword).Bytes(&d.CA).Texts(&d.Events, maxListed)
-	return f.Uint(&d.Version, &d.SecretID, &d.Pending, &d.Failed, &d.Delivered, &d.Dropped, &d.queue).Uint32(&d.failures).Int(&d.retryAt)
+	f = f.Uint(&d.Version, &d.SecretID, &d.Pending, &d.Failed, &d.Delivered, &d.Dropped, &d.queue).Uint32(&d.failures).Int(&d.retryAt)
+	if f.End(len(d.Changes) == 0 && d.Cursor == "" && d.cursorTime == 0) {
+		return f
+	}
+	return f.Texts(&d.Changes, maxListed).Text(&d.Cursor).Int(&d.cursorTime)
 }
 
 var destinations = kv.NewTable(&Schema, "notify/destination", (*Destination).fields,
@@ -76,7 +85,7 @@ var destinations = kv.NewTable(&Schema, "notify/destination", (*Destination).fie
 func (d *Destination) failedQueue() uint64 { return d.queue + 1 }
 
 func (d *Destination) wants(t Type) bool {
-	if t == StatementMailed && d.Name != Mail {
+	if d.FollowsFeed() || t == StatementMailed && d.Name != Mail {
 		return false
 	}
 	return len(d.Events) == 0 || slices.ContainsFunc(d.Events, t.matches)
@@ -188,13 +197,24 @@ func putWebhook(tx *command.Tx, req *pb.PutWebhookRequest) (*pb.PutWebhookRespon
 	if req.Name == Mail {
 		return nil, fault.Invalid.New("a webhook cannot be named %q, which is the name of the mail server", Mail)
 	}
-	others := slices.DeleteFunc(AllDestinations(tx), func(d Destination) bool { return d.Name == Mail || d.Name == req.Name })
+	all := AllDestinations(tx)
+	var stored Destination
+	if i := slices.IndexFunc(all, func(d Destination) bool { return d.Name == req.Name }); i >= 0 {
+		stored = all[i]
+	}
+	if err := checkFeedSettings(&stored, req); err != nil {
+		return nil, err
+	}
+	others := slices.DeleteFunc(all, func(d Destination) bool { return d.Name == Mail || d.Name == req.Name })
 	if len(others) >= maxWebhooks {
 		return nil, fault.Exhausted.New("the cluster has reached the limit of %d webhooks", maxWebhooks)
 	}
 	d, err := withSettings(tx, req.Name, Settings{Address: req.Url, CA: req.Ca, Events: req.Events}, req.Replace)
 	if err != nil {
 		return nil, err
+	}
+	if len(req.Changes) > 0 {
+		d.followFeed(tx, req)
 	}
 	if d.SecretID == 0 || req.NewSecret {
 		d.SecretID = max(uint64(tx.Time), d.SecretID+1) // unlike a counter, the time never repeats after a restore

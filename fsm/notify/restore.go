@@ -26,6 +26,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 		// secrets.
 		case err == nil && r.SharedIndex > 0 && current.Version > d.Version && identity.SameSeed(tx, r.Cluster):
 			d.Settings, d.Version, d.SecretID = current.Settings, current.Version, max(d.SecretID, current.SecretID)
+			d.Cursor, d.cursorTime = current.Cursor, current.cursorTime // the feed will refuse it, as it would the backup's
 			destinations.Put(tx.Tx, d)
 			r.Count(destinationKind, false)
 		default:

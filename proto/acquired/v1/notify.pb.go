@@ -184,6 +184,11 @@ type PutWebhookRequest struct {
 	Events []string `protobuf:"bytes,4,rep,name=events,proto3" json:"events,omitempty"`
 	// Replaces the secret of an existing webhook.
 	NewSecret bool `protobuf:"varint,5,opt,name=new_secret,json=newSecret,proto3" json:"new_secret,omitempty"`
+	// The kinds of Feed.Changes to send as pages, instead of events. The webhook sees what an operator sees.
+	Changes []string `protobuf:"bytes,6,rep,name=changes,proto3" json:"changes,omitempty"`
+	// With changes: where to continue, as in Feed.Changes. Empty keeps the place of an existing webhook, and is
+	// "now" for a new one.
+	Cursor string `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Removes the stored settings that the request leaves out. Otherwise such a request is refused.
 	Replace       bool `protobuf:"varint,100,opt,name=replace,proto3" json:"replace,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -253,6 +258,20 @@ func (x *PutWebhookRequest) GetNewSecret() bool {
 		return x.NewSecret
 	}
 	return false
+}
+
+func (x *PutWebhookRequest) GetChanges() []string {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *PutWebhookRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
 }
 
 func (x *PutWebhookRequest) GetReplace() bool {
@@ -604,7 +623,7 @@ type NotificationDestination struct {
 	Pending uint64 `protobuf:"varint,5,opt,name=pending,proto3" json:"pending,omitempty"`
 	// Messages that were given up and can be retried.
 	Failed uint64 `protobuf:"varint,6,opt,name=failed,proto3" json:"failed,omitempty"`
-	// Messages that it has accepted so far.
+	// Messages or changes that it has accepted so far.
 	Delivered uint64 `protobuf:"varint,7,opt,name=delivered,proto3" json:"delivered,omitempty"`
 	// Failed messages that were deleted to make room for newer ones.
 	Dropped uint64 `protobuf:"varint,8,opt,name=dropped,proto3" json:"dropped,omitempty"`
@@ -612,8 +631,11 @@ type NotificationDestination struct {
 	Error string `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`
 	// When it is tried next, if it cannot be reached.
 	RetryUnixNanos int64 `protobuf:"varint,10,opt,name=retry_unix_nanos,json=retryUnixNanos,proto3" json:"retry_unix_nanos,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// For a webhook that gets changes: their kinds, and the cursor after the last page that it has accepted.
+	Changes       []string `protobuf:"bytes,11,rep,name=changes,proto3" json:"changes,omitempty"`
+	Cursor        string   `protobuf:"bytes,12,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NotificationDestination) Reset() {
@@ -714,6 +736,20 @@ func (x *NotificationDestination) GetRetryUnixNanos() int64 {
 		return x.RetryUnixNanos
 	}
 	return 0
+}
+
+func (x *NotificationDestination) GetChanges() []string {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *NotificationDestination) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
 }
 
 type NotificationsRequest struct {
@@ -1465,7 +1501,7 @@ const file_acquired_v1_notify_proto_rawDesc = "" +
 	"\x06events\x18\a \x03(\tR\x06events\x12\x18\n" +
 	"\areplace\x18d \x01(\bR\areplace\"-\n" +
 	"\x15PutMailServerResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"\x9a\x01\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\xcc\x01\n" +
 	"\x11PutWebhookRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x0e\n" +
@@ -1473,6 +1509,8 @@ const file_acquired_v1_notify_proto_rawDesc = "" +
 	"\x06events\x18\x04 \x03(\tR\x06events\x12\x1d\n" +
 	"\n" +
 	"new_secret\x18\x05 \x01(\bR\tnewSecret\x12\x18\n" +
+	"\achanges\x18\x06 \x03(\tR\achanges\x12\x16\n" +
+	"\x06cursor\x18\a \x01(\tR\x06cursor\x12\x18\n" +
 	"\areplace\x18d \x01(\bR\areplace\"G\n" +
 	"\x12PutWebhookResponse\x12\x1b\n" +
 	"\x06secret\x18\x01 \x01(\tB\x03\x80\x01\x01R\x06secret\x12\x14\n" +
@@ -1489,7 +1527,7 @@ const file_acquired_v1_notify_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\x15\n" +
 	"\x13DestinationsRequest\"`\n" +
 	"\x14DestinationsResponse\x12H\n" +
-	"\fdestinations\x18\x01 \x03(\v2$.acquired.v1.NotificationDestinationR\fdestinations\"\xa3\x02\n" +
+	"\fdestinations\x18\x01 \x03(\v2$.acquired.v1.NotificationDestinationR\fdestinations\"\xe1\x02\n" +
 	"\x17NotificationDestination\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x18\n" +
@@ -1501,7 +1539,9 @@ const file_acquired_v1_notify_proto_rawDesc = "" +
 	"\adropped\x18\b \x01(\x04R\adropped\x12\x14\n" +
 	"\x05error\x18\t \x01(\tR\x05error\x12(\n" +
 	"\x10retry_unix_nanos\x18\n" +
-	" \x01(\x03R\x0eretryUnixNanos\"p\n" +
+	" \x01(\x03R\x0eretryUnixNanos\x12\x1e\n" +
+	"\achanges\x18\v \x03(\tB\x04\x80\xa6&\x01R\achanges\x12\x1c\n" +
+	"\x06cursor\x18\f \x01(\tB\x04\x80\xa6&\x01R\x06cursor\"p\n" +
 	"\x14NotificationsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06failed\x18\x02 \x01(\bR\x06failed\x12\x16\n" +

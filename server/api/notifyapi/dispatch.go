@@ -40,11 +40,11 @@ type messageError struct {
 
 func (a *api) newSender(v *command.ReadView, d *notify.Destination) (sender, error) {
 	if d.Name != notify.Mail {
-		secret, err := a.webhookSecret(v, d)
+		webhook, err := a.webhookSenderFor(v, d)
 		if err != nil {
 			return nil, err
 		}
-		return newWebhookSender(&d.Settings, secret)
+		return webhook, nil
 	}
 	var password []byte
 	if d.Username != "" {
@@ -66,7 +66,12 @@ func (a *api) dispatch(ctx context.Context) {
 	defer v.Close()
 	for _, d := range notify.AllDestinations(v) {
 		due := func() bool { return len(d.Due(v, a.logTime(v), 1)) > 0 }
-		a.deliveries.Start(ctx, d.Name, due, func(ctx context.Context) (bool, error) { return a.sendRound(ctx, d.Name) })
+		send := a.sendRound
+		if d.FollowsFeed() {
+			due = func() bool { return isPageDue(v, &d, a.logTime(v)) }
+			send = a.sendPage
+		}
+		a.deliveries.Start(ctx, d.Name, due, func(ctx context.Context) (bool, error) { return send(ctx, d.Name) })
 	}
 }
 
@@ -88,16 +93,22 @@ func (a *api) sendRound(ctx context.Context, name string) (more bool, err error)
 	if ctx.Err() != nil || err == nil && len(report.Deliveries) == 0 {
 		return false, nil
 	}
-	if err != nil {
-		report.Error = errorText(err)
+	err = a.recordRound(report, err)
+	return err == nil, err
+}
+
+// recordRound stores the results of a round. It returns an error if that fails, or if the destination has failed.
+func (a *api) recordRound(report *statev1.RecordDeliveriesRequest, failure error) error {
+	if failure != nil {
+		report.Error = errorText(failure)
 	}
 	if err := a.server.ProposeSystem(notify.RecordDeliveries.Name, report); err != nil {
-		return false, fmt.Errorf("notifications will be sent again, as their delivery was not recorded: %w", err)
+		return fmt.Errorf("notifications will be sent again, as their delivery was not recorded: %w", err)
 	}
 	if report.Error != "" {
-		return false, errors.New(report.Error)
+		return errors.New(report.Error)
 	}
-	return true, nil
+	return nil
 }
 
 // prepareRound renders the due messages, and adds the messages that will not be sent to the report. It does all of

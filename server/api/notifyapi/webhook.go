@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"time"
 
+	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/notify"
 	pb "acquired/proto/acquired/v1"
@@ -37,12 +38,16 @@ type webhookSender struct {
 	client *http.Client
 }
 
-func newWebhookSender(settings *notify.Settings, secret []byte) (sender, error) {
-	config, err := tlsConfig(settings.CA)
+func (a *api) webhookSenderFor(v *command.ReadView, d *notify.Destination) (*webhookSender, error) {
+	secret, err := a.webhookSecret(v, d)
 	if err != nil {
 		return nil, err
 	}
-	return &webhookSender{url: settings.Address, secret: secret, client: &http.Client{
+	config, err := tlsConfig(d.CA)
+	if err != nil {
+		return nil, err
+	}
+	return &webhookSender{url: d.Address, secret: secret, client: &http.Client{
 		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config},
 		Timeout:       sendTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -80,16 +85,21 @@ func (s *webhookSender) send(ctx context.Context, m *outgoing) error {
 	if err != nil {
 		return err
 	}
+	return s.post(ctx, m.id, body)
+}
+
+// post signs a body, and sends it.
+func (s *webhookSender) post(ctx context.Context, id string, body []byte) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
 	timestamp := strconv.FormatInt(time.Now().Unix(), 10)
 	mac := hmac.New(sha256.New, s.secret)
-	fmt.Fprintf(mac, "%s.%s.%s", m.id, timestamp, body)
+	fmt.Fprintf(mac, "%s.%s.%s", id, timestamp, body)
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "acquired")
-	req.Header.Set("Webhook-Id", m.id)
+	req.Header.Set("Webhook-Id", id)
 	req.Header.Set("Webhook-Timestamp", timestamp)
 	req.Header.Set("Webhook-Signature", "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
 

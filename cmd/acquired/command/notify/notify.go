@@ -63,10 +63,18 @@ func putWebhookCommand(g *cli.Globals) *cobra.Command {
 		Use:    "put-webhook NAME URL",
 		Short:  "Create or replace a webhook, and print its signing secret",
 		Long: `put-webhook posts events to a URL, signed as Standard Webhooks specifies. A webhook receives the
-events of all projects, so only operators may do this. Replacing one keeps its secret and its queued messages.`,
-		Example: "  acquired notify put-webhook tickets https://tickets.example.org/acquired --event request",
-		Flags:   map[string]string{"event=events": eventHelp, "new-secret": "replace the signing secret"},
-		Says:    "Saved webhook {name}. Its signing secret is {secret}",
+events of all projects, so only operators may do this. Replacing one keeps its secret and its queued messages.
+
+With --changes, it posts pages of the feed instead: see acquired changes.`,
+		Example: `  acquired notify put-webhook tickets https://tickets.example.org/acquired --event request
+  acquired notify put-webhook books https://books.example.org/acquired --changes journal --changes usage`,
+		Flags: map[string]string{
+			"event=events": eventHelp,
+			"new-secret":   "replace the signing secret",
+			"changes":      "send this kind of change instead of events: setting, journal, usage, job or erased; may be repeated",
+			"cursor":       "with --changes: continue from this cursor, now or oldest (default: where the webhook is, or now)",
+		},
+		Says: "Saved webhook {name}. Its signing secret is {secret}",
 	}.With(g, req)
 	addCAFlag(cmd, &req.Ca)
 	return cli.WithReplace(cmd, &req.Replace, destinationFlags)

@@ -185,7 +185,10 @@ type RecordDeliveriesRequest struct {
 	Version    uint64      `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	Deliveries []*Delivery `protobuf:"bytes,3,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
 	// Why the round ended early, if the destination itself failed.
-	Error         string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
+	Error string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
+	// For a webhook that gets changes: the cursor after the page that it has accepted, and that page's length.
+	Cursor        string `protobuf:"bytes,5,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Changes       uint32 `protobuf:"varint,6,opt,name=changes,proto3" json:"changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -246,6 +249,20 @@ func (x *RecordDeliveriesRequest) GetError() string {
 		return x.Error
 	}
 	return ""
+}
+
+func (x *RecordDeliveriesRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+func (x *RecordDeliveriesRequest) GetChanges() uint32 {
+	if x != nil {
+		return x.Changes
+	}
+	return 0
 }
 
 type RecordDeliveriesResponse struct {
@@ -375,14 +392,16 @@ const file_acquired_state_v1_notify_proto_rawDesc = "" +
 	"\busername\x18\x05 \x01(\tR\busername\x12'\n" +
 	"\x0fsealed_password\x18\x06 \x01(\fR\x0esealedPassword\x12\x16\n" +
 	"\x06events\x18\a \x03(\tR\x06events\x12\x18\n" +
-	"\areplace\x18d \x01(\bR\areplace\"\xa8\x01\n" +
+	"\areplace\x18d \x01(\bR\areplace\"\xda\x01\n" +
 	"\x17RecordDeliveriesRequest\x12 \n" +
 	"\vdestination\x18\x01 \x01(\tR\vdestination\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12;\n" +
 	"\n" +
 	"deliveries\x18\x03 \x03(\v2\x1b.acquired.state.v1.DeliveryR\n" +
 	"deliveries\x12\x14\n" +
-	"\x05error\x18\x04 \x01(\tR\x05error\"\x1a\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\x12\x16\n" +
+	"\x06cursor\x18\x05 \x01(\tR\x06cursor\x12\x18\n" +
+	"\achanges\x18\x06 \x01(\rR\achanges\"\x1a\n" +
 	"\x18RecordDeliveriesResponse\"\x85\x02\n" +
 	"\bDelivery\x12$\n" +
 	"\x0edue_unix_nanos\x18\x01 \x01(\x03R\fdueUnixNanos\x12\x1a\n" +
