@@ -16,7 +16,7 @@ import (
 
 // A bill has the usage of a month, during which the funds may change. Its breakdown therefore divides the
 // usage into parts, one for each set of funds. Usage joins a part when it is counted and stays there,
-// and each part has its own asset, payments and debt. See docs/adr/0036-one-way-to-pay.md.
+// and each part has its own asset, payments and debt. See docs/adr/0047-items-and-postings.md.
 
 const (
 	// maxParts is how many parts with funds a bill has. Further usage stays due.
