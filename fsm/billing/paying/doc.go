@@ -1,5 +1,5 @@
 // Package paying has only tests. They run random histories that mix every way in which a project
-// pays, and compare the state machine with a naive model of docs/reference/payments.md.
+// pays, and compare the state machine with a naive model of docs/reference/settlement.md and payments.md.
 //
 // The model uses plain integers, never deletes a record, and works out the quantities and costs
 // of a bill from all of them. It predicts every step, including whether it is refused: none is exempt.

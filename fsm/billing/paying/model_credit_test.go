@@ -4,7 +4,7 @@ import (
 	"cmp"
 )
 
-// This file follows the section "Credits" of docs/reference/payments.md.
+// This file follows the section "Credits" of docs/reference/settlement.md.
 
 // creditPart is what one credit covers of an item or a purchase.
 type creditPart struct {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file follows the section "The funds of an item" of docs/reference/payments.md.
+// This file follows the section "The funds of an item" of docs/reference/settlement.md.
 
 // scope lists the resources that funds pay for. Empty is all.
 type scope []string

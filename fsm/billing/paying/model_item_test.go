@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file follows the sections "Items" and "Costs" of docs/reference/payments.md.
+// This file follows the sections "Items" and "Costs" of docs/reference/settlement.md.
 
 // record is a usage record. The model keeps it for ever.
 type record struct {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// This file follows the section "Settlement" of docs/reference/payments.md, for one bill.
+// This file follows the section "Settlement" of docs/reference/settlement.md, for one bill.
 
 // source is an allocation, a payer, or the account that was named in usage pay.
 type source struct {

@@ -4,7 +4,7 @@ import (
 	"slices"
 )
 
-// This file follows the section "Rounding" of docs/reference/payments.md.
+// This file follows the section "Rounding" of docs/reference/settlement.md.
 
 // roundingKey names the items that are rounded together.
 type roundingKey struct {

@@ -4,7 +4,7 @@ import (
 	"slices"
 )
 
-// This file follows the section "Shares" of docs/reference/payments.md.
+// This file follows the section "Shares" of docs/reference/settlement.md.
 
 // share divides an amount among the accounts of a payer.
 func (b *bill) share(from source, amount cents) []cents {

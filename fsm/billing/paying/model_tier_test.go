@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file follows the section "Free amounts and tiers" of docs/reference/payments.md. The state machine charges the
+// This file follows the section "Free amounts and tiers" of docs/reference/price-rules.md. The state machine charges the
 // highest price and subtracts discounts. The model instead prices each part of the month's quantity at its own price.
 
 // tier is a price for the quantity up to a bound or above it, in the metric's units.

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file follows what docs/reference/payments.md says about taking a credit back.
+// This file follows what docs/reference/settlement.md says about taking a credit back.
 
 // givenPart is a part of a credit on an item, on a purchase or, if it is unused, on neither.
 type givenPart struct {

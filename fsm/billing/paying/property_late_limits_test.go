@@ -2,7 +2,7 @@ package paying
 
 import "slices"
 
-// This file keeps the histories of late usage within "Guarantees and their limits" in docs/reference/payments.md.
+// This file keeps the histories of late usage within "Guarantees and their limits" in docs/reference/settlement.md.
 
 // missingUsage is the usage that one run reports late.
 type missingUsage struct {

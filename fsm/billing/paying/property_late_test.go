@@ -8,7 +8,7 @@ import (
 )
 
 // TestPropertyLateEqualsTimely reports the same usage at once, or after its month has closed. The histories
-// keep to the limits in docs/reference/payments.md: in between, nothing else uses up the funds of its day,
+// keep to the limits in docs/reference/settlement.md: in between, nothing else uses up the funds of its day,
 // and nobody changes them or corrects its bill.
 func TestPropertyLateEqualsTimely(t *testing.T) {
 	testProperty(t, drawLateUsage, "retried", "imported", "from the connector", "gauge", "sale",

@@ -8,7 +8,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// This file follows the section "Corrections" of docs/reference/payments.md.
+// This file follows the section "Corrections" of docs/reference/settlement.md.
 
 // billName is how a command names a bill.
 type billName struct {

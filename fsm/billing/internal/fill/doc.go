@@ -1,5 +1,5 @@
 // Package fill decides which funds pay for the items of a bill. It is pure: it reads no table and moves
-// no money. docs/reference/payments.md states the same rules for users.
+// no money. docs/reference/settlement.md states the same rules for users.
 //
 // An item's covers are its payments, credits and write-offs. [Trim] releases the covers that exceed an
 // item's cost, and [Fill] pays the amounts due. Every settlement and every correction is a change to the
