@@ -69,6 +69,20 @@ func TestMonitoringMetrics(t *testing.T) {
 	}
 }
 
+// TestAlertsHaveRunbooks checks that an operator finds every alert in the table of symptoms.
+func TestAlertsHaveRunbooks(t *testing.T) {
+	alerts := matches(regexp.MustCompile(`- alert: (\w+)`), clitest.ReadFile(t, "packaging/monitoring/alerts.yaml"))
+	if len(alerts) == 0 {
+		t.Fatal("found no alerts")
+	}
+	symptoms := clitest.ReadFile(t, "../../docs/runbooks/README.md")
+	for _, alert := range alerts {
+		if !strings.Contains(symptoms, "`"+alert+"`") {
+			t.Errorf("docs/runbooks/README.md does not say what to do about %s", alert)
+		}
+	}
+}
+
 // TestMonitoringRules: Prometheus understands the alerts, and what the dashboard asks.
 func TestMonitoringRules(t *testing.T) {
 	promtool := programtest.Need(t, "promtool")

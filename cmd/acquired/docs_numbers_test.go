@@ -1,0 +1,84 @@
+package main
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"acquired/cmd/acquired/clitest"
+)
+
+// statedNumbers lists the sentences of the manual that state the value of a constant. Most of these constants
+// are private, so each row names its declaration.
+var statedNumbers = []struct{ page, words, source, declaration string }{
+	{"use/logins.md", "at least 15 characters", "server/auth/password/rules.go", "Min = 15"},
+	{"use/logins.md", "in that browser for 30 days", "fsm/identity/device.go", "DeviceNanos = 30 * 24 * 3600 * second"},
+	{"use/logins.md", "After 5 consecutive", "fsm/identity/lockout.go", "lockAfter = 5"},
+	{"use/logins.md", "refused for 30 seconds", "fsm/identity/lockout.go", "firstLockout = 30 * second"},
+	{"use/logins.md", "doubles that, up to 15 minutes", "fsm/identity/lockout.go", "maxLockout = 15 * 60 * second"},
+	{"use/logins.md", "about 10 a second", "server/auth/authn/failure_log.go", "failureLinesPerSecond = 10"},
+	{"use/storage.md", "expires within 30 minutes", "fsm/drive/lock.go", "MaxLockSeconds = 1800"},
+	{"use/jobs.md", "must fit in 64 KiB", "fsm/job/job.go", "MaxContents = 64 << 10"},
+	{"use/jobs.md", "which is 30 days by default", "fsm/job/job.go", "defaultStartWindow = 30 * day"},
+	{"manage/access.md", "lasts at most 30 minutes", "fsm/identity/vouch.go", "MaxVouchedSeconds = 30 * 60"},
+	{"manage/audit.md", "up to 1000 an hour", "fsm/audit/audit.go", "MaxRefusals = 1000"},
+	{"manage/close-a-month.md", "500 Slurm runs", "fsm/billing/internal/slurm/job_step.go", "maxStepRuns = 500"},
+	{"manage/close-a-month.md", "1000 imported records", "fsm/billing/internal/schema/limits.go", "MaxRecords = 1000"},
+	{"manage/payers.md", "for 90 days", "fsm/billing/internal/funds/allocation.go", "LateWindow = 90 * calendar.Day"},
+	{"manage/people.md", "2000 invitations a day", "fsm/project/invitation_rate.go", "maxDailyInvitations = 2000"},
+	{"manage/people.md", "10 to one address", "fsm/project/invitation_rate.go", "maxDailyToAddress = 10"},
+	{"manage/personal-data.md", "newest 1000 failures", "fsm/notify/queue.go", "maxFailed = 1000"},
+	{"manage/prices.md", "1000 combinations", "fsm/billing/internal/meter/instance.go", "maxSiblings = 1000"},
+	{"connect/identity-plugin.md", "lasts at most 30 minutes", "fsm/identity/vouch.go", "MaxVouchedSeconds = 30 * 60"},
+	{"operate/certificates.md", "its last 180 days", "server/auth/authn/renewal.go", "RenewalWindow = 180 * 24 * time.Hour"},
+	{"start/coming-from-abacus.md", "at most 24 hours", "server/auth/token/outside.go", "MaxOutsideLifetime = 24 * time.Hour"},
+	{"start/coming-from-abacus.md", "can have 64 KiB", "server/api/abacus/routes.go", "maxDocument = 64 << 10"},
+	{"start/coming-from-nova.md", "up to 366 days", "fsm/project/certificate.go", "maxLifetime = 366 * secondsPerDay"},
+	{"reference/credentials.md", "a lifetime of at most 24 hours", "server/auth/token/outside.go", "MaxOutsideLifetime = 24 * time.Hour"},
+	{"reference/job-rules.md", "exceeds 4 GiB", "cmd/acquired/worker/runner.go", "maxLog = 4 << 30"},
+	{"reference/scripting.md", "up to 100,000 of the paths", "cmd/acquired/cli/short_lookup.go", "maxSearched = 100_000"},
+	{"reference/settlement.md", "more than 250 bills", "fsm/billing/internal/bill/schedule.go", "MaxSettled = 250"},
+	{"reference/transactions.md", "can have 100 steps", "fsm/transaction.go", "maxSteps = 100"},
+	{"reference/transactions.md", "1 MiB of requests", "fsm/transaction.go", "maxRequestBytes = 1 << 20"},
+	{"reference/transactions.md", "4 MiB of responses", "fsm/transaction.go", "maxResponseBytes = 4 << 20"},
+}
+
+// TestDocumentedNumbers fails when a constant or the sentence that states it changes without the other.
+func TestDocumentedNumbers(t *testing.T) {
+	t.Parallel()
+	for _, stated := range statedNumbers {
+		page := clitest.ReadFile(t, filepath.Join(repository, "docs", stated.page))
+		if !strings.Contains(strings.Join(strings.Fields(page), " "), stated.words) {
+			t.Errorf("docs/%s no longer says %q", stated.page, stated.words)
+		}
+		name, want, _ := strings.Cut(stated.declaration, " = ")
+		if got := declaredValue(t, stated.source, name); got != want {
+			t.Errorf("%s in %s: got %q, want %q. Update %q in docs/%s", name, stated.source, got, want, stated.words, stated.page)
+		}
+	}
+}
+
+// declaredValue returns the expression with which a source file declares a name, or "" if it has none.
+func declaredValue(t *testing.T, source, name string) string {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(repository, source), nil, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for node := range ast.Preorder(file) {
+		spec, ok := node.(*ast.ValueSpec)
+		if !ok {
+			continue
+		}
+		for i, value := range spec.Values {
+			if spec.Names[i].Name == name {
+				return types.ExprString(value)
+			}
+		}
+	}
+	return ""
+}
