@@ -1,4 +1,4 @@
-"""Keeps the journal, the usage records and the jobs that you may see in a SQLite database.
+"""Keeps the journal, usage records and jobs of your accounts, projects and queues in a SQLite database.
 
 Usage: mirror.py FILE. You can kill it at any time: it goes on where it was.
 """
@@ -39,13 +39,18 @@ def start(db: sqlite3.Connection, cluster: acquired.Client) -> None:
     cursor = cluster.feed.changes(kinds=KINDS).cursor
     for table in KINDS:
         db.execute(f"DELETE FROM {table}")
-    for entry in cluster.ledger.iter_journal():
-        put_entry(db, entry)
-    for record in cluster.usage.iter_records(limit=1000):
-        put_record(db, record)
+    for account in cluster.ledger.iter_accounts():
+        for entry in cluster.ledger.iter_journal(under=account.path):
+            put_entry(db, entry)
+    for project in cluster.project.iter_projects():
+        if cluster.acl.check(operation="Read", path=project.path).allowed:
+            for record in cluster.usage.iter_records(project=project.path, limit=1000):
+                put_record(db, record)
     for queue in cluster.job.iter_queues():
         for job in cluster.job.iter_list(queue=queue.path, limit=1000):
             put_job(db, job)
+            for task in cluster.job.iter_list(array=job.id, limit=1000) if job.tasks else ():
+                put_job(db, task)
     db.execute("INSERT INTO position VALUES (?)", (cursor,))
 
 

@@ -47,7 +47,7 @@ class MirrorTest(unittest.TestCase):
 
     def listed(self) -> set[tuple[str, str]]:
         entries = {(f"{e.index}.{e.counter}", str(e.amount)) for e in self.cluster.ledger.iter_journal()}
-        records = {(r.key, r.project) for r in self.cluster.usage.iter_records()}
+        records = {(r.key, r.project) for r in self.cluster.usage.iter_records(resource=RESOURCE)}
         return entries | records | {(j.id, j.state) for j in self.cluster.job.iter_list(queue="/queue/free")}
 
     def copied(self) -> set[tuple[str, str]]:

@@ -208,25 +208,42 @@ func (c contents) compare(truth contents) error {
 	return nil
 }
 
+// A listScope names the lists that together have everything that a caller can see.
+type listScope struct {
+	accounts string
+	records  []*pb.UsageRecordsRequest
+	queues   []string
+}
+
+func (m *mirror) scope(ctx context.Context) (listScope, error) {
+	if m.caller == mirrorUser {
+		records := &pb.UsageRecordsRequest{Project: shownTenant.project(), Limit: 1000}
+		return listScope{accounts: shownTenant.account(), records: []*pb.UsageRecordsRequest{records}, queues: []string{shownTenant.queue()}}, nil
+	}
+	var scope listScope
+	resources, errResources := pb.NewClaimClient(m.conn()).Resources(ctx, &pb.ResourcesRequest{})
+	for _, r := range resources.GetResources() {
+		scope.records = append(scope.records, &pb.UsageRecordsRequest{Resource: r.Path, Limit: 1000})
+	}
+	queues, errQueues := pb.NewJobClient(m.conn()).Queues(ctx, &pb.QueuesRequest{})
+	for _, q := range queues.GetQueues() {
+		scope.queues = append(scope.queues, q.Path)
+	}
+	return scope, errors.Join(errResources, errQueues)
+}
+
 // list reads what the caller can see without the feed.
 func (m *mirror) list(ctx context.Context) (contents, error) {
-	journal, records := &pb.JournalRequest{}, &pb.UsageRecordsRequest{Limit: 1000}
-	queues := []string{shownTenant.queue()}
-	if m.caller == mirrorUser {
-		journal.Under, records.Project = shownTenant.account(), shownTenant.project()
-	} else {
-		all, err := pb.NewJobClient(m.conn()).Queues(ctx, &pb.QueuesRequest{})
-		if err != nil {
-			return nil, err
-		}
-		queues = nil
-		for _, q := range all.Queues {
-			queues = append(queues, q.Path)
-		}
+	scope, err := m.scope(ctx)
+	if err != nil {
+		return nil, err
 	}
 	listed := make(contents)
-	err := errors.Join(listed.listJournal(ctx, m.conn(), journal), listed.listRecords(ctx, m.conn(), records))
-	for _, queue := range queues {
+	err = listed.listJournal(ctx, m.conn(), &pb.JournalRequest{Under: scope.accounts})
+	for _, records := range scope.records {
+		err = errors.Join(err, listed.listRecords(ctx, m.conn(), records))
+	}
+	for _, queue := range scope.queues {
 		err = errors.Join(err, listed.listJobs(ctx, m.conn(), queue))
 	}
 	return listed, err
