@@ -28,11 +28,12 @@ func New(server *rpc.Server) rpc.Service {
 	guards["people.export"] = a.recordExport
 	guards[acl.Export.Name] = refuseIncompleteDump
 	guards[acl.Grant.Name] = a.refuseRemovedEnd
+	guards[acl.Deny.Name] = refuseSelfLockout
 	return rpc.Service{
 		Register:    func(to grpc.ServiceRegistrar) { pb.RegisterAclServer(to, a) },
 		Validate:    refusePlaceholders,
 		Guards:      guards,
-		StepGuards:  []string{acl.Grant.Name},
+		StepGuards:  []string{acl.Grant.Name, acl.Deny.Name},
 		Annotations: map[string]func(proto.Message){acl.Export.Name: a.noteFormat},
 		InsideCalls: []string{pb.Acl_CheckStream_FullMethodName, pb.Acl_Watch_FullMethodName},
 	}
