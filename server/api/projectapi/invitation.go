@@ -2,11 +2,13 @@ package projectapi
 
 import (
 	"context"
+	"errors"
 
 	"acquired/fsm/core/command"
 	"acquired/fsm/project"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/auth/invitation"
 	"acquired/server/rpc"
 )
@@ -14,6 +16,13 @@ import (
 // InvitationLink derives the code of an invitation for its inviter.
 func (a *API) InvitationLink(ctx context.Context, req *pb.InvitationLinkRequest) (*pb.InvitationLinkResponse, error) {
 	own, err := rpc.Read(ctx, a.server, project.OwnInvitation, req)
+	if err != nil {
+		return nil, err
+	}
+	_, err = rpc.Read(ctx, a.server, project.ShowInvitation, own)
+	if errors.Is(err, fault.NotFound) {
+		return nil, fault.Conflict.New("the invitation of %s no longer works: invite the address again", fault.Quote(req.Address))
+	}
 	if err != nil {
 		return nil, err
 	}
