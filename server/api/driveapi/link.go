@@ -287,6 +287,7 @@ func (a *API) postByLink(w http.ResponseWriter, r *http.Request, l drive.Link, f
 	if l.File != "" {
 		return fault.Invalid.New("a form can only upload to a folder: replace a file with PUT")
 	}
+	form := r.Body
 	name, size, content, err := formfile.Open(r)
 	if err != nil {
 		return err
@@ -300,6 +301,7 @@ func (a *API) postByLink(w http.ResponseWriter, r *http.Request, l drive.Link, f
 	case err == nil:
 		return writePage(w, http.StatusCreated, page{Title: uploadTitle, Form: true, Back: l.Read, Notice: "Uploaded " + name + "."})
 	case kind == fault.Invalid, kind == fault.Conflict, kind == fault.Insufficient, kind == fault.Exhausted:
+		formfile.Discard(w, form)
 		return writePage(w, rest.Status(err), page{Title: uploadTitle, Form: true, Back: l.Read, Refusal: "Not uploaded: " + fault.Message(err) + "."})
 	}
 	return err
