@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"io"
+	"mime"
 	"net/http"
 	"strings"
 	"sync"
@@ -47,9 +48,18 @@ func (r *Registry) serve(w http.ResponseWriter, req *http.Request) error {
 	case u != nil && req.Method == http.MethodPut:
 		return tier.receive(w, req, *u, authorize(u.Grant))
 	case d != nil && (req.Method == http.MethodGet || req.Method == http.MethodHead):
+		if req.URL.Query().Has("download") { // it needs no signature, because saving a file is safer than showing it
+			d.Disposition = asAttachment(d.Disposition)
+		}
 		return tier.Send(w, req, *d, authorize(d.Grant))
 	}
 	return fault.Denied.New("this URL was not signed for %.10s", req.Method)
+}
+
+// asAttachment returns a Content-Disposition with the same file name, which makes a browser save the file.
+func asAttachment(disposition string) string {
+	_, parameters, _ := mime.ParseMediaType(disposition) // an empty one has no name
+	return mime.FormatMediaType("attachment", parameters)
 }
 
 // ResolveDownload decodes the token at the end of a URL that SignGet has pointed at a node, and returns the tier
