@@ -82,6 +82,11 @@ func (f *form) changeAccess(v *visit, req proto.Message) error {
 	res := answer.(*pb.ChangePermissionResponse)
 	remaining := v.sharesThatRemain(req, false)
 	warnings := slices.Concat(res.Warnings, remaining)
+	grant, isGrant := req.(*pb.GrantPermissionRequest)
+	isOnRole := isGrant && roleDetour(v, grant.Path) != nil
+	if isOnRole {
+		warnings = append(warnings, "this does not give anybody the role: to do that, choose Grant this role")
+	}
 	if res.Changed == 0 {
 		return v.confirmWith("Nothing was changed: that was so already.", warnings, f.next(f.values))
 	}
@@ -99,7 +104,10 @@ func (f *form) changeAccess(v *visit, req proto.Message) error {
 			losing = append(losing, effect.Principal)
 		}
 	}
-	done := f.say(v, f.done) + v.sayAffected("Gained", gaining, preview.GetGaining())
+	done := f.say(v, f.done)
+	if !isOnRole { // there it would read as gaining the role
+		done += v.sayAffected("Gained", gaining, preview.GetGaining())
+	}
 	if len(remaining) == 0 { // the preview does not know of shares
 		done += v.sayAffected("Lost", losing, preview.GetLosing())
 	}

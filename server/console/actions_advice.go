@@ -1,6 +1,8 @@
 package console
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	pb "acquired/proto/acquired/v1"
@@ -30,5 +32,6 @@ func warnOfIneffectiveRole(v *visit, vs values, _ proto.Message) (done string, w
 func warnOfNewUser(v *visit, vs values, res proto.Message) (done string, warnings []string) {
 	_, warnings = warnOfIneffectiveRole(v, vs, res)
 	namesakes := person.NamesakeWarning(v.Context(), pb.NewPeopleClient(v.Caller), vs["principal"])
-	return "", append(warnings, unlessEmpty(namesakes)...)
+	_, sharedAddress := warnOfSharedAddress(v, vs, res)
+	return "", slices.Concat(warnings, unlessEmpty(namesakes), sharedAddress)
 }

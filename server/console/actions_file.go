@@ -24,15 +24,11 @@ var (
 
 // filePathKind is the path of a file or folder. One that leads through a share is shown with the share's name.
 var filePathKind = &kind{say: func(v *visit, _ values, path string) string {
-	id := shareID(path)
-	if id == "" {
-		return path
-	}
-	share, _ := v.findShare("", id) // the path as it is will do
+	share, _ := v.shareOfPath(path) // the path as it is will do
 	return pathInShare(share, path)
 }}
 
-var fileActions = merged(shareActions, map[string]action{
+var fileActions = merged(shareActions, moveActions, trashActions, map[string]action{
 	"create-drive": {
 		title: "New drive", call: pb.Drive_Create_FullMethodName,
 		inputs: append(prepayInputs(input{field: "path", label: "Project and name", help: "Such as climate/results.", under: "/drive", creates: true}, true),
@@ -44,6 +40,12 @@ var fileActions = merged(shareActions, map[string]action{
 		inputs: prepayInputs(ofFile, false),
 		done:   "Prepaid {path}.", answer: confirmPrepayment, next: toFile,
 	},
+	"remove-drive": {
+		title: "Remove the drive {path}", call: pb.Drive_Remove_FullMethodName, allowed: requires("Admin", "path"), button: "Remove drive",
+		inputs:  []input{ofFile},
+		warning: "The drive is removed, with its shares, links and grants. It must be empty, and so must its trash.",
+		done:    "Removed {path}.", next: to("/files/"),
+	},
 	"create-folder": {
 		title: "New folder in {path}", call: pb.Drive_Op_FullMethodName,
 		inputs:  []input{{field: "steps.0.mkdir", as: "path", fixed: true, kind: filePathKind}, {field: "steps.1.mkdir", as: "name", label: "Name"}},
@@ -54,7 +56,7 @@ var fileActions = merged(shareActions, map[string]action{
 		title: "Move to the trash", call: pb.Drive_Op_FullMethodName, facts: fileFacts, button: "Move to the trash",
 		inputs:  []input{{field: "steps.0.remove", as: "path", fixed: true, kind: filePathKind}},
 		warning: "{path} disappears for everybody. It can be restored from the drive's trash until that expires.",
-		done:    "Moved {path} to the trash.", next: toFolder,
+		done:    "Moved {path} to the trash.", answer: confirmRemoval, next: toFolder,
 	},
 	"restore-file": {
 		title: "Restore {path}", call: pb.Drive_Op_FullMethodName, button: "Restore",
@@ -155,7 +157,7 @@ func restoreFile(v *visit, req proto.Message) (proto.Message, error) {
 	if isFault && (refusal.Kind == fault.Exists || refusal.Details["reason"] == "folder_moved") {
 		return nil, aboutInput(err, "to")
 	}
-	return res, err
+	return res, askToKeepShares(err, "a share or public link would open these files again")
 }
 
 // mayInDrive returns a check for a permission on the drive that contains the form's file. Files are not nodes of the

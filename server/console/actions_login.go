@@ -24,17 +24,31 @@ var loginActions = map[string]action{
 	},
 	"log-out-user": {
 		title: "Log out {principal} everywhere", call: pb.Identity_Revoke_FullMethodName, allowed: requires("Admin", "principal"),
-		inputs: []input{ofPrincipal}, button: "Log out everywhere",
+		inputs: []input{ofPrincipal}, button: "Log out everywhere", detour: passwordDetour,
 		warning: "This cannot be undone. All their " + revokingEffects,
-		done:    "Logged out {principal} everywhere.", next: toUser, answer: warnOfWaitingJobs,
+		done:    "Logged out {principal} everywhere. Their access keys, " + revokedWithCredentials, next: toUser, answer: warnOfWaitingJobs,
 	},
 }
 
 // revokingEffects says what revoking all credentials of a user does. It follows "All your" or "All their".
 const revokingEffects = "logins, access keys, certificates and remembered devices are revoked, so scripts stop working. " +
-	"So do invitations, cheques, open requests, and the shares and public links that nobody else backs. " +
+	"So do invitations, cheques, open requests, and the shares and public links that depend on this account alone. " +
 	"Waiting jobs can no longer start, and keep their reserved funds until somebody cancels them. Running jobs and Slurm jobs continue. " +
 	"The password, two-factor login and SSH keys stay."
+
+// revokedWithCredentials ends the confirmation of that.
+const revokedWithCredentials = "invitations, cheques and open requests no longer work, nor do the shares and public links that depended on this account alone. " +
+	"To bring one back, choose Share again under Who has access."
+
+// passwordDetour offers the narrower way to end the sessions of a user who has a password here.
+func passwordDetour(v *visit, vs values) *detour {
+	login, _ := v.loginInForm(vs) // submitting reports an error
+	if login == nil || !login.Password.Set || login.Password.ManagedBy != "" {
+		return nil
+	}
+	const text = "A new password ends only the logins that used the old one, and keeps keys, shares, invitations and requests."
+	return &detour{text, "Set a password instead", formAddress("set-password", "principal", login.Principal)}
+}
 
 func warnOfWaitingJobs(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
 	if vs["principal"] == v.Me.Principal {

@@ -201,7 +201,7 @@ func warnOfEffects(_ *visit, _ values, m proto.Message) (done string, warnings [
 func warnOfRemoval(v *visit, vs values, m proto.Message) (done string, warnings []string) {
 	done, warnings = warnOfLeaving(v, vs, m)
 	effects := m.(*pb.RemoveMemberResponse).Effects
-	return done, append(warnings, person.WarningsAfterRemoval(v.Context(), v.Caller, vs["principal"], vs["project"], effects)...)
+	return done, append(warnings, person.WarningsAfterRemoval(v.Context(), v.Caller, person.InBrowser, vs["principal"], vs["project"], effects)...)
 }
 
 func warnOfLeaving(_ *visit, _ values, m proto.Message) (done string, warnings []string) {

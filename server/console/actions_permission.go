@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -31,7 +32,7 @@ var permissionActions = map[string]action{
 			{field: "end_unix_nanos", label: "Last day", help: "In UTC. Without one, the grant lasts until you revoke it.", inclusive: true, optional: true},
 			{field: "remove_end", label: "If this is already granted until a last day, make it permanent"},
 		},
-		detour: shareDetour, prepare: prepareGrant, overwrites: true,
+		detour: grantDetour, prepare: prepareGrant, overwrites: true,
 		initial: func(*visit, values) (values, error) { return values{"operations": "View,Read"}, nil },
 		done:    "Granted {operations} to {to}.", next: toPermissions,
 	},
@@ -61,6 +62,11 @@ var permissionActions = map[string]action{
 		warning: "Roles, grants and shares apply to {to} again at once.",
 		done:    "Removed the denial of {operations} to {to}.", next: toPermissions,
 	},
+}
+
+// grantDetour suggests what users often mean by a grant on a role or a drive.
+func grantDetour(v *visit, vs values) *detour {
+	return cmp.Or(roleDetour(v, vs["path"]), shareDetour(v, vs))
 }
 
 var operationsKind = &kind{say: func(_ *visit, _ values, text string) string { return strings.Join(splitNames(text), ", ") }}

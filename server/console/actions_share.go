@@ -22,7 +22,7 @@ var shareActions = map[string]action{
 	"share-file": {
 		title: "Share {path}", call: pb.Drive_Share_FullMethodName, facts: fileFacts, allowed: mayInDrive("Share"), button: "Share",
 		inputs: []input{
-			ofFile, {field: "with", label: "With", help: "Names or logins, separated by commas, or the path of a role. They can read it.", kind: peopleKind, optional: true},
+			ofFile, {field: "with", label: "With", help: "People, or the path of a role. They can read it.", kind: peopleKind, optional: true},
 			{field: "with", as: "projects", label: "Projects", help: "Short names, such as climate, separated by commas. All their members can read it.", under: "/project", optional: true},
 			expiry,
 		},
@@ -49,20 +49,34 @@ var shareActions = map[string]action{
 		inputs:  []input{{field: "id", fixed: true, kind: endingShareKind}, {as: "path", fixed: true, optional: true}},
 		allowed: mayEndShare, facts: shareFacts, detour: widerShareDetour, send: endShare, answer: confirmEndedShare,
 		warning: "{id} stops working at once, for everybody who uses it.",
-		next: func(vs values) string {
-			if vs["path"] == "" {
-				return "/files/"
-			}
-			return accessPage(vs["path"])
-		},
+		next:    toAccessPage,
+	},
+	"remove-recipient": removeRecipientAction,
+	"adopt-share": {
+		title: "Share again", call: pb.Drive_AdoptShare_FullMethodName, button: "Share again",
+		inputs: []input{{field: "id", fixed: true, kind: endingShareKind}, {as: "path", fixed: true, optional: true}}, facts: shareFacts,
+		warning: "{id} works again at once, at its old address, for as long as you may share these files.",
+		done:    "{id} now works with your permissions.", next: toAccessPage,
 	},
 	"separate-folder": {
 		title: "Make {path} a drive", call: pb.Drive_Create_FullMethodName, facts: fileFacts, allowed: mayInDrive("Admin"), button: "Make it a drive",
 		inputs: []input{ofFile, {field: "keep_shares", label: "Keep the shares and links of this folder and its contents"}},
 		warning: "The folder keeps its path and its files, and gets grants and denials of its own. " +
 			"Shares and links of the outer drive stop opening it, and that drive's zip leaves it out. You cannot undo this in the console.",
-		done: "{path} is now a drive.", next: func(vs values) string { return accessPage(vs["path"]) },
+		send: separateFolder, done: "{path} is now a drive.", next: toAccessPage,
 	},
+}
+
+func toAccessPage(vs values) string {
+	if vs["path"] == "" {
+		return "/files/"
+	}
+	return accessPage(vs["path"])
+}
+
+func separateFolder(v *visit, req proto.Message) (proto.Message, error) {
+	res, err := v.drive.Create(v.once(), req.(*pb.CreateDriveRequest))
+	return res, askToKeepShares(err, "a share or public link would still open these files in their new drive")
 }
 
 // checkRecipients refuses a share without recipients, and a recipient who already has one that lasts as long.
@@ -85,8 +99,8 @@ func checkRecipients(v *visit, m proto.Message) error {
 			continue
 		}
 		if repeated := commonRecipients(req.With, s); len(repeated) > 0 {
-			const format = "this is already shared with %s (share %s): to end that earlier, stop it under Who has access and share again"
-			refusal := fault.Exists.New(format, v.recipientsText(repeated), s.Id)
+			const format = "this is already shared with %s: to end that earlier, stop it under Who has access and share again"
+			refusal := fault.Exists.New(format, v.recipientsText(repeated))
 			if strings.HasPrefix(repeated[0], "/project/") {
 				return refusal.With("field", "projects")
 			}
@@ -152,13 +166,13 @@ func (v *visit) factsOfShare(s *pb.DriveShare) []field {
 	return []field{{"Shared", s.Path}, {"With", v.recipientsText(s.With)}}
 }
 
-// endingShareKind is the id of an end-share form, as the subject of a sentence.
+// endingShareKind is the id of a share in a form, as the subject of a sentence.
 var endingShareKind = &kind{say: func(v *visit, vs values, id string) string {
 	s, _, _ := v.shareToEnd(vs["path"], id) // shareFacts reports an error
 	if s.GetLink() {
 		return "The public link"
 	}
-	return "Share " + id
+	return "The share"
 }}
 
 // widerShareDetour points out that the share is of a folder above the one from whose page the user came.
@@ -186,31 +200,18 @@ func endShare(v *visit, req proto.Message) (proto.Message, error) {
 	return s, err
 }
 
-// confirmEndedShare says what was ended, and warns of the shares through which the same people still get in.
-func confirmEndedShare(v *visit, vs values, res proto.Message) (done string, warnings []string) {
+// confirmEndedShare says what was ended, and warns if the same people still get in.
+func confirmEndedShare(v *visit, _ values, res proto.Message) (done string, warnings []string) {
 	ended, existed := res.(*pb.DriveShare)
 	if !existed {
 		return "Nothing was changed. " + shareHasEnded, nil
 	}
 	if ended == nil {
-		return "Ended share " + vs["id"] + ".", nil
+		return "Stopped sharing.", nil
 	}
 	done = fmt.Sprintf("Stopped sharing %s with %s.", ended.Path, cmp.Or(v.recipientsText(ended.With), "its former recipients"))
 	if ended.Link {
 		done = fmt.Sprintf("Ended the public link to %s.", ended.Path)
 	}
-	remaining, err := v.sharesCovering(ended.Path)
-	if err != nil && !isHidden(err) {
-		return done, []string{"could not check for other shares: " + fault.Message(err)}
-	}
-	for _, s := range remaining {
-		who := v.recipientsText(commonRecipients(ended.With, s))
-		if s.Link {
-			who = "anyone who has the URL"
-		}
-		if who != "" && shareAllows(s, "Read") {
-			warnings = append(warnings, fmt.Sprintf("it is still open to %s through %s of %s", who, shareLabel(s), s.Path))
-		}
-	}
-	return done, warnings
+	return done, v.remainingAccess(ended.Path, ended.With)
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/notify"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/shared/frontend/person"
@@ -26,6 +28,8 @@ var userActions = map[string]action{
 		title: "New user", call: pb.Acl_Change_FullMethodName, allowed: requiresOnParent("Write", "principal", "/user"),
 		inputs: []input{
 			{field: "changes.0.create.path", as: "principal", label: "User name", under: "/user", creates: true},
+			{as: "display_name", label: "Full name", optional: true},
+			{as: "email", label: "E-mail address", optional: true},
 			{field: "changes.1.annotate.annotation.role.path", as: "role", label: "Role", help: "Such as member.", under: "/role", optional: true, suggest: suggestRoles},
 		},
 		prepare: func(v *visit, m proto.Message) error {
@@ -40,23 +44,25 @@ var userActions = map[string]action{
 			}
 			return nil
 		},
-		done: "Created {principal}.", next: toUser, answer: warnOfNewUser,
+		complete: addContact,
+		done:     "Created {principal}.", next: toUser, answer: warnOfNewUser,
 	},
 	"grant-role": {
-		title: "Grant a role to {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeRoles, prepare: tagged(roleTag),
-		complete: func(_ *visit, vs values, _ proto.Message) error { return checkHoldsRoles(vs["principal"]) },
+		title: "Grant a role to {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeRoles, prepare: prepareRoleGrant,
 		inputs: []input{
 			{field: "changes.0.annotate.path", as: "principal", fixed: true, kind: personKind},
 			{field: "changes.0.annotate.annotation.role.path", as: "role", label: "Role", under: "/role", suggest: suggestRoles},
+			roleLastDay,
 		},
-		done: "Granted {role} to {principal}.", next: toUser, answer: warnOfIneffectiveRole,
+		answer: confirmRoleGrant, next: toUser,
 	},
+	"grant-this-role": grantThisRoleAction,
 	"revoke-role": {
 		title: "Revoke a role of {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeRoles, button: "Revoke role",
-		inputs:  append([]input{{as: "role", fixed: true, optional: true}}, annotationInputs...),
+		inputs:  append([]input{{as: "role", fixed: true, optional: true}, {as: "back", fixed: true, optional: true}}, annotationInputs...),
 		prepare: untagged(roleTag), facts: roleFacts, answer: warnOfKeptRole,
 		warning: "{principal} loses the permissions of this role at once.",
-		done:    "Revoked the role.", next: toUser,
+		done:    "Revoked the role.", next: toUserOrRole,
 	},
 	"set-contact": {
 		title: "Contact details of {principal}", call: pb.Notify_SetContact_FullMethodName, current: contactValues, allowed: requires("Admin", "principal"),
@@ -89,13 +95,13 @@ var userActions = map[string]action{
 		done: "Enabled {principal}.", next: toUser,
 	},
 	"create-access-key": {
-		title: "New access key for {principal}", call: pb.Identity_CreateAccessKey_FullMethodName, button: "Create key",
+		title: "New access key for {principal}", call: pb.Identity_CreateAccessKey_FullMethodName, button: "Create key", needsRecentLogin: true,
 		inputs: []input{
 			ofPrincipal,
 			accessKeyName,
 			{
-				field: "under", label: "Limit to", optional: true,
-				help: "Projects or whole drives, separated by commas, such as /project/lab or /drive/lab/raw. Without any, the key reaches everything that its owner can.",
+				field: "under", label: "Limit to", optional: true, kind: keyLimitKind,
+				help: "Projects or whole drives, separated by commas, such as climate or climate/results. Without any, the key reaches everything that its owner can.",
 			},
 			{field: "read_only", label: "Read-only", optional: true},
 			accessKeyExpiry,
@@ -107,7 +113,7 @@ var userActions = map[string]action{
 		},
 	},
 	"create-service-key": {
-		title: "New service key for {principal}", call: pb.Identity_CreateAccessKey_FullMethodName, button: "Create key",
+		title: "New service key for {principal}", call: pb.Identity_CreateAccessKey_FullMethodName, button: "Create key", needsRecentLogin: true,
 		inputs: []input{
 			ofPrincipal,
 			accessKeyName,
@@ -128,7 +134,7 @@ var userActions = map[string]action{
 		done:    "Revoked the key {id}.", next: toKeys,
 	},
 	"add-ssh-key": {
-		title: "Add an SSH key for {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeSSHKeys, prepare: prepareSSHKey,
+		title: "Add an SSH key for {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeSSHKeys, prepare: prepareSSHKey, needsRecentLogin: true,
 		inputs: []input{
 			{field: "changes.0.annotate.path", as: "principal", fixed: true, kind: personKind},
 			{field: "changes.0.annotate.annotation.text", as: "key", label: "Public key", help: "The line in a file such as ~/.ssh/id_ed25519.pub."},
@@ -152,12 +158,86 @@ var accessKeyExpiry = input{
 
 const roleTag, sshKeyTag = "applied-role", "ssh-pubkey"
 
-func prepareSSHKey(v *visit, m proto.Message) error {
-	end := m.(*pb.ChangeRequest).Changes[0].GetAnnotate().Annotation.EndUnixNanos
+func prepareSSHKey(_ *visit, m proto.Message) error {
+	key := m.(*pb.ChangeRequest).Changes[0].GetAnnotate().Annotation
+	key.Tag = sshKeyTag
+	return checkNotPast(key.EndUnixNanos, "expires")
+}
+
+// checkNotPast refuses the end of an annotation that would never be in force. The API accepts it, so that old files can
+// still be loaded.
+func checkNotPast(end int64, input string) error {
 	if end != 0 && end <= time.Now().UnixNano() {
-		return fault.Invalid.New("this date is in the past").With("field", "expires")
+		return fault.Invalid.New("this date is in the past").With("field", input)
 	}
-	return tagged(sshKeyTag)(v, m)
+	return nil
+}
+
+// toUserOrRole leads back to the page from which a role is revoked.
+func toUserOrRole(vs values) string {
+	if vs["back"] == "role" {
+		return toRole(vs)
+	}
+	return toUser(vs)
+}
+
+// addContact adds the name and the address of a new user to the change that creates the user.
+func addContact(_ *visit, vs values, m proto.Message) error {
+	req := m.(*pb.ChangeRequest)
+	for _, contact := range []struct {
+		input, tag string
+		check      func(string) error
+	}{{"display_name", "display-name", notify.CheckDisplayName}, {"email", "email", notify.CheckEmail}} {
+		text := vs[contact.input]
+		if text == "" {
+			continue
+		}
+		if err := contact.check(text); err != nil {
+			return aboutInput(err, contact.input)
+		}
+		annotation := &pb.Annotation{Tag: contact.tag, Content: &pb.Annotation_Text{Text: text}}
+		annotate := &pb.Annotate{Path: req.Changes[0].GetCreate().Path, Annotation: annotation}
+		req.Changes = append(req.Changes, &pb.Change{Change: &pb.Change_Annotate{Annotate: annotate}})
+	}
+	return nil
+}
+
+// keyLimitKind is the projects and drives that an access key is limited to.
+var keyLimitKind = &kind{read: func(v *visit, _ values, typed string) (string, error) {
+	var paths []string
+	for _, name := range splitNames(typed) {
+		path, err := v.findProjectOrDrive(name)
+		if err != nil {
+			return "", err
+		}
+		paths = append(paths, path)
+	}
+	return strings.Join(paths, ", "), nil
+}}
+
+// findProjectOrDrive returns the path that a short name stands for. It leaves a path for the API to judge.
+func (v *visit) findProjectOrDrive(name string) (string, error) {
+	if person.IsPath(name) {
+		return name, nil
+	}
+	project, drive := "/project/"+name, "/drive/"+name
+	isProject, err := v.canAny(need{"View", project})
+	if err != nil {
+		return "", err
+	}
+	_, err = v.drive.Describe(v.Context(), &pb.DrivePathRequest{Path: drive})
+	isDrive := err == nil
+	switch {
+	case err != nil && !isHidden(err) && !isInvalid(err) && !errors.Is(err, fault.Conflict):
+		return "", err
+	case isProject && isDrive:
+		return "", fault.Invalid.New("%s is both a project and a drive: enter %s or %s", fault.Quote(name), project, drive)
+	case isProject:
+		return project, nil
+	case isDrive:
+		return drive, nil
+	}
+	return "", fault.NotFound.New("no project or drive that you can see is named %s", fault.Quote(name))
 }
 
 // checkHoldsRoles refuses a path on which a role would have no effect. The API itself accepts such a role, so that old
@@ -167,7 +247,7 @@ func checkHoldsRoles(path string) error {
 		return nil
 	}
 	return fault.Invalid.New("only users and workloads hold roles, and %s is neither: to give access, "+
-		"choose Grant access on the page of a path, or run `acquired permission grant`", path)
+		"choose Grant access on the page of a path", path)
 }
 
 // mayChangeRoles reports whether the user has Admin on the principal, or has ApplyRole on the principal through an
@@ -238,7 +318,7 @@ func warnOfSharedAddress(v *visit, vs values, _ proto.Message) (done string, war
 
 func warnOfDisabling(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
 	warnings = unlessEmpty(person.ManagerWarning(v.Context(), v.project, vs["principal"]))
-	return "", append(warnings, person.WarningsAfterDisabling(v.Context(), v.Caller, vs["principal"])...)
+	return "", append(warnings, person.WarningsAfterDisabling(v.Context(), v.Caller, person.InBrowser, vs["principal"])...)
 }
 
 func roleFacts(v *visit, vs values) ([]field, error) {
@@ -249,14 +329,6 @@ func roleFacts(v *visit, vs values) ([]field, error) {
 		}
 	}
 	return nil, err
-}
-
-// tagged sets the tag of the annotation that a change writes.
-func tagged(tag string) func(*visit, proto.Message) error {
-	return func(_ *visit, m proto.Message) error {
-		m.(*pb.ChangeRequest).Changes[0].GetAnnotate().Annotation.Tag = tag
-		return nil
-	}
 }
 
 func currentLastDay(v *visit, vs values) (values, error) {

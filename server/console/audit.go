@@ -1,9 +1,12 @@
 package console
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/shared/frontend/person"
 )
 
 // auditPage searches the audit log, newest line first unless OldestFirst is set.
@@ -13,6 +16,10 @@ type auditPage struct {
 	// WithNamesakes includes the lines of other people who once had the same path as Principal.
 	WithNamesakes bool
 	Lines         list[*pb.AuditLine]
+	// NamedPerson is the path of the user whose name or address Text is. Lines have only paths.
+	NamedPerson string
+	// LacksShareLines reports that the ends of a folder's shares may be missing.
+	LacksShareLines bool
 	// Gaps has the times whose lines were archived, or dropped by a restore.
 	Gaps struct{ ArchivedUntil, DroppedFrom, DroppedUntil int64 }
 }
@@ -27,12 +34,16 @@ const (
 func audit(v *visit) (err error) {
 	query := v.URL.Query()
 	page := auditPage{
-		Path: qualify("/project", query.Get("path")), From: query.Get("from"), Until: query.Get("until"),
+		From: query.Get("from"), Until: query.Get("until"),
 		Text: v.searched(), OnlyRefused: query.Has("refused"), OldestFirst: query.Has("oldest"), WithNamesakes: query.Has("namesakes"),
 	}
 	if page.Principal, err = v.findPerson(query.Get("principal")); err != nil {
 		return err
 	}
+	if page.Path, err = v.findAffected(query.Get("path")); err != nil {
+		return err
+	}
+	page.NamedPerson = v.personNamed(page.Text)
 	req := &pb.AuditRequest{
 		All: true, Principal: page.Principal, Account: page.Path, NewestFirst: !page.OldestFirst, Text: page.Text, Refused: page.OnlyRefused,
 	}
@@ -42,6 +53,11 @@ func audit(v *visit) (err error) {
 	if req.UntilUnixNanos, err = parseDate(page.Until, 24*time.Hour); err != nil {
 		return err
 	}
+	later, hasAllLater, err := v.laterShareLines(req)
+	if err != nil {
+		return err
+	}
+	page.LacksShareLines = !hasAllLater
 	var fetch fetchFunc[*pb.AuditLine] = func(cursor string, limit uint32) ([]*pb.AuditLine, string, error) {
 		req.Cursor, req.Limit = cursor, limit
 		res, err := v.ledger.Audit(v.Context(), req)
@@ -52,9 +68,12 @@ func audit(v *visit) (err error) {
 	v.lookUp([]string{page.Principal})
 	// If the path belongs to an existing user, drop the lines of earlier users with that path, and of the operator.
 	if v.known[page.Principal] != nil && !page.WithNamesakes {
-		fetch = filtered(fetch, maxItems, func(l *pb.AuditLine) bool {
-			return l.PrincipalNow == "" || l.PrincipalNow == page.Principal
-		})
+		isOwn := func(l *pb.AuditLine) bool { return l.PrincipalNow == "" || l.PrincipalNow == page.Principal }
+		fetch = filtered(fetch, maxItems, isOwn)
+		later = slices.DeleteFunc(later, func(l *pb.AuditLine) bool { return !isOwn(l) })
+	}
+	if len(later) > 0 {
+		fetch = withLines(fetch, later, req.NewestFirst)
 	}
 	fetches, err := page.maxFetches(v)
 	if err != nil {
@@ -64,6 +83,39 @@ func audit(v *visit) (err error) {
 		return err
 	}
 	return v.show("audit", "Audit log", "", page)
+}
+
+// findAffected returns the path that a filter names. A name is that of a project if there is one, and otherwise of a user.
+func (v *visit) findAffected(typed string) (string, error) {
+	typed = strings.TrimSpace(typed)
+	project := qualify("/project", typed)
+	if project == typed {
+		return typed, nil
+	}
+	isProject, err := v.canAny(need{"View", project})
+	if isProject || err != nil {
+		return project, err
+	}
+	found, err := person.Match(v.Context(), pb.NewPeopleClient(v.Caller), []string{typed})
+	if err != nil {
+		return "", err
+	}
+	if found[0].Person == nil && len(found[0].Candidates) == 0 { // the project may have been removed
+		return project, nil
+	}
+	return v.findPerson(typed)
+}
+
+// personNamed returns the path of the one user that a text names, or "".
+func (v *visit) personNamed(text string) string {
+	if text == "" || person.IsPath(text) {
+		return ""
+	}
+	found, err := person.Match(v.Context(), pb.NewPeopleClient(v.Caller), []string{text})
+	if err != nil { // it is only a hint
+		return ""
+	}
+	return found[0].Person.GetPath()
 }
 
 func (p *auditPage) maxFetches(v *visit) (int, error) {

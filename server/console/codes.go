@@ -1,10 +1,12 @@
 package console
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"rsc.io/qr"
 
@@ -72,15 +74,15 @@ func askForCode(v *visit, codes *pb.NewCodesResponse, refused fieldRefusal) erro
 	if err != nil {
 		return err
 	}
-	if page.Replaces, err = v.hasCodes(); err != nil {
+	if page.Replaces, err = v.hasCodes(v.Context()); err != nil {
 		return err
 	}
 	return v.showWithStatus(refused.pageStatus(), "codes", "Set up two-factor login", "", page)
 }
 
 // hasCodes reports whether the user has two-factor login.
-func (v *visit) hasCodes() (bool, error) {
-	login, err := v.identity.Password(v.Context(), &pb.PasswordRequest{Principal: v.Me.Principal})
+func (v *visit) hasCodes(ctx context.Context) (bool, error) {
+	login, err := v.identity.Password(ctx, &pb.PasswordRequest{Principal: v.Me.Principal})
 	return login.GetCodes(), err
 }
 
@@ -89,14 +91,21 @@ func setCodes(v *visit) error {
 		const notice = "The two-factor set-up was not saved. After you log in, scan the new QR code, and delete the one that you just scanned from your app."
 		return v.confirm(notice, v.loginAgain("/me/codes"))
 	}
-	replaces, err := v.hasCodes()
-	if err != nil {
-		return err
-	}
 	id := v.PostFormValue("id")
-	set, err := v.identity.SetCodes(v.Context(), &pb.SetCodesRequest{Id: id, Code: v.PostFormValue("code")})
+	key := repeatKeyOf(v.Request, v.site.cookie(v.Request, sessionCookie))
+	page, _, err := v.site.codeSetups.answer(key, func() (page codesPage, keep time.Duration, err error) {
+		// A second click cancels the first request, whose answer it needs.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(v.Context()), pageTimeout)
+		defer cancel()
+		if page.Replaces, err = v.hasCodes(ctx); err != nil {
+			return page, 0, err
+		}
+		set, err := v.identity.SetCodes(ctx, &pb.SetCodesRequest{Id: id, Code: v.PostFormValue("code")})
+		page.Recovery = set.GetRecoveryCodes()
+		return page, recentLoginWindow, err
+	})
 	if err == nil {
-		return v.show("codes", "Recovery codes", "", codesPage{Recovery: set.RecoveryCodes, Replaces: replaces})
+		return v.show("codes", "Recovery codes", "", page)
 	}
 	refused, ok := refusalOf(err, "code")
 	codes := postedCodes(v.Request, id)

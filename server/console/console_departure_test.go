@@ -29,12 +29,14 @@ func TestRemovingAndDisablingNameWhatIsLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, must := startWithData(t), check(t)
 		cluster.Clause("/user", "Admin", "/role/admin")
-		share := func() string {
-			created, err := cluster.As("/user/ann").Drive.Share(t.Context(), &pb.CreateShareRequest{Path: "/drive/p/d/", With: []string{"/user/sam"}})
+		share := func(path string) string {
+			created, err := cluster.As("/user/ann").Drive.Share(t.Context(), &pb.CreateShareRequest{Path: path, With: []string{"/user/sam"}})
 			must(created, err)
 			return created.Id
 		}
-		own, adopted := share(), share()
+		makeFolders(t, cluster, rawFolder)
+		share(topFolder)
+		adopted := share(rawFolder)
 		must(cluster.As("/user/bo").Drive.AdoptShare(t.Context(), &pb.AdoptShareRequest{Id: adopted}))
 		grantTo(t, cluster, "/data/lab", "Read", "/user/ann")
 		reportSlurmJobs(t, cluster,
@@ -44,12 +46,12 @@ func TestRemovingAndDisablingNameWhatIsLeft(t *testing.T) {
 
 		mia, admin := logIn(t, cluster, "/user/mia"), logIn(t, cluster, "/user/admin")
 		mia.submit(mia.get("/do/remove-member?project=/project/p&principal=/user/ann")).says(t,
-			"stop working: share "+own+" (/drive/p/d/);", "keep working: share "+adopted, "Slurm jobs continue: 71 on /resource/hpc;", "!/data/lab")
+			"stop working: share (/drive/p/d/);", "keep working: share (/drive/p/d/raw/).", "!acquired drive", "Slurm jobs continue: 71 on /resource/hpc;", "!/data/lab")
 		admin.submit(admin.get("/do/disable-user?principal=/user/ann")).says(t, "enabled, on /data/lab;", "that you cannot see", "!/drive/p", "!Slurm jobs continue")
 
 		cancelled, cancel := context.WithCancel(t.Context())
 		cancel()
-		got := person.WarningsAfterRemoval(cancelled, cluster.Operator(), "/user/ann", "/project/p", nil)
+		got := person.WarningsAfterRemoval(cancelled, cluster.Operator(), person.InBrowser, "/user/ann", "/project/p", nil)
 		if !strings.Contains(strings.Join(got, "\n"), "is incomplete") {
 			t.Errorf("a failed search gives %q, want a warning that it is incomplete", got)
 		}

@@ -28,7 +28,7 @@ func TestConsoleRefusesAClashOfNames(t *testing.T) {
 func TestConsoleShowsOuterTrashOnlyToReadersOfTheInnerDrive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const drivePage, inner = "/files/?path=/drive/p/d/", "/drive/p/d/staff"
+		const inner = "/drive/p/d/staff"
 		cluster, must := startWithDrive(t), check(t)
 		c, ctx := cluster.Operator(), t.Context()
 		must(c.Drive.Op(ctx, &pb.DriveOpRequest{Steps: []*pb.FileStep{
@@ -36,10 +36,10 @@ func TestConsoleShowsOuterTrashOnlyToReadersOfTheInnerDrive(t *testing.T) {
 		}}))
 		must(c.Drive.Create(ctx, &pb.CreateDriveRequest{Path: inner}))
 		must(c.Permission.Deny(ctx, &pb.DenyPermissionRequest{Path: inner, Operations: []string{"Read"}, To: []string{"/user/ann"}}))
-		logIn(t, cluster, "/user/ann").get(drivePage).want(t, http.StatusOK, "The trash is empty")
+		logIn(t, cluster, "/user/ann").get(trashOfTop).want(t, http.StatusOK, "The trash is empty")
 
 		mia := logIn(t, cluster, "/user/mia")
-		restore := regexp.MustCompile(`/do/restore-file[^"]*`).FindString(mia.get(drivePage).html)
+		restore := regexp.MustCompile(`/do/restore-file[^"]*`).FindString(mia.get(trashOfTop).html)
 		mia.submit(mia.get(html.UnescapeString(restore))).want(t, http.StatusOK, "Restored")
 		must(c.Drive.Stat(ctx, &pb.StatFileRequest{Path: inner + "/salaries"}))
 	})
@@ -48,7 +48,7 @@ func TestConsoleShowsOuterTrashOnlyToReadersOfTheInnerDrive(t *testing.T) {
 // restoreForm opens the form that restores the first entry of the trash of /drive/p/d.
 func (b *browser) restoreForm() page {
 	b.t.Helper()
-	return b.followLink(b.get("/files/?path=/drive/p/d/"), "Restore")
+	return b.followLink(b.get(trashOfTop), "Restore")
 }
 
 func moveStep(from, to string) *pb.FileStep {
@@ -77,7 +77,7 @@ func TestConsoleKeepsRestrictedTrashAndVersionsHidden(t *testing.T) {
 		staleForm := ann.restoreForm()
 		must(c.Drive.Op(ctx, &pb.DriveOpRequest{Steps: []*pb.FileStep{moveStep("/drive/p/d/staff", vault+"/staff")}}))
 
-		ann.get("/files/?path=/drive/p/d/").says(t, "The trash is empty", "!pay.txt")
+		ann.get(trashOfTop).says(t, "The trash is empty", "!pay.txt")
 		ann.submit(staleForm, "to", "/drive/p/d/mine.txt").want(t, http.StatusNotFound, "not found in the trash")
 		mia.submit(mia.restoreForm()).want(t, http.StatusConflict, "has moved to another drive")
 		mia.submit(mia.restoreForm(), "to", vault+"/staff/pay.txt").says(t, "Restored")

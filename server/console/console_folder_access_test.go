@@ -54,13 +54,14 @@ func TestAFoldersPageListsEveryReason(t *testing.T) {
 		above := shareAs(t, cluster, "/user/mia", withSam(topFolder))
 		inside := shareAs(t, cluster, "/user/mia", &pb.CreateShareRequest{Path: rawFolder + "march", Link: true})
 		beside := shareAs(t, cluster, "/user/mia", withSam(topFolder+"other"))
-		mia.get(rawPage).says(t, "shared", "!public")
+		mia.get(rawPage).says(t, "0 B shared New folder", "march/ public")
 		ann.get(rawPage+"march/").says(t, "shared public")
 
 		access := mia.followLink(mia.get(rawPage), "Who has access")
-		access.says(t, "Who has access to raw", "share "+own, "share "+above, "Shared inside this folder", "link "+inside, "!share "+beside,
+		access.says(t, "Who has access to raw", "Shared inside this folder", "public link to /drive/p/d/raw/march/", "!"+own,
 			"ann can read and write; one of the members of /project/p Remove from the project")
-		access.omits(t, "deny-permission", "grant-permission")
+		access.inOrder(t, "?id="+own+"&", "?id="+above+"&", "Shared inside", "?id="+inside+"&")
+		access.omits(t, "?id="+beside+"&", "deny-permission", "grant-permission")
 		ann.get(rawAccess).says(t, "can be incomplete", "Stop sharing", "Ask to stop sharing all of d", "!Remove from the project")
 		logIn(t, cluster, "/user/sam").get(rawAccess).want(t, http.StatusNotFound, "There is nothing here")
 
@@ -68,14 +69,14 @@ func TestAFoldersPageListsEveryReason(t *testing.T) {
 		higher.says(t, "This ends access to all of /drive/p/d/, not only to raw")
 		form := mia.followLink(access, "Stop sharing")
 		form.says(t, "!not only")
-		mia.submit(form).says(t, "Stopped sharing /drive/p/d/raw/ with sam.", "still open to sam through share "+above, "Who has access to raw")
+		mia.submit(form).says(t, "Stopped sharing /drive/p/d/raw/ with sam.", "still open to sam through another share of /drive/p/d/", "Who has access to raw")
 		mia.submit(higher).says(t, "Stopped sharing /drive/p/d/ with sam.", "!still open")
 
 		// A denial on a folder requires a drive of its own, and leaves the outer drive alone.
 		refused := mia.submit(mia.followLink(access, "Make it a drive"))
 		refused.want(t, http.StatusConflict, "would still open these files")
 		deny := mia.followLink(mia.submit(refused, "keep_shares", "on"), "Deny access")
-		mia.submit(deny, "to", "ann", "operations", "Read").says(t, "Denied Read to ann.", "stays open to anyone with the link (link "+inside)
+		mia.submit(deny, "to", "ann", "operations", "Read").says(t, "Denied Read to ann.", "/drive/p/d/raw/march/ stays open to anyone with the link")
 		ann.get(rawPage).want(t, http.StatusForbidden, "may not Read")
 		ann.get("/files/?path="+topFolder).says(t, "other/")
 	})
@@ -96,7 +97,7 @@ func TestAMemberEndsTheLinkThatSheAskedFor(t *testing.T) {
 		form := ann.followLink(ann.get(rawAccess), "Stop sharing")
 		form.says(t, "!needs approval")
 		ann.submit(form).says(t, "Ended the public link to /drive/p/d/raw/.", "!Anyone with the link")
-		ann.submit(form).says(t, "Ended share")
+		ann.submit(form).says(t, "Stopped sharing.")
 	})
 }
 
@@ -115,7 +116,7 @@ func TestSharingTwice(t *testing.T) {
 		share("").want(t, http.StatusConflict, "already shared with sam")
 
 		ended := mia.submit(mia.followLink(mia.get(rawAccess), "Stop sharing"))
-		ended.says(t, "still open to sam through share")
+		ended.says(t, "still open to sam through another share")
 		mia.submit(mia.followLink(ended, "Stop sharing")).says(t, "Stopped sharing", "!still open")
 	})
 }
@@ -173,10 +174,10 @@ func TestCheckOffersNoShareToADisabledUser(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := startWithFolders(t)
-		id := shareAs(t, cluster, "/user/mia", withSam(rawFolder))
+		shareAs(t, cluster, "/user/mia", withSam(rawFolder))
 		check(t)(cluster.Operator().Project.AddMember(t.Context(), &pb.AddMemberRequest{Project: "/project/p", Principal: "/user/admin"}))
 		check(t)(cluster.Operator().Identity.Disable(t.Context(), &pb.DisableRequest{Principal: "/user/sam"}))
-		logIn(t, cluster, "/user/admin").get(drivePermissions+"?operation=Read&principal=/user/sam").says(t, "may not Read", "!share "+id)
+		logIn(t, cluster, "/user/admin").get(drivePermissions+"?operation=Read&principal=/user/sam").says(t, "may not Read", "!with /user/sam")
 	})
 }
 
@@ -205,21 +206,21 @@ func TestCheckAndRevokeNameShares(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := startWithFolders(t)
-		id := shareAs(t, cluster, "/user/mia", withSam(rawFolder, "Read", "Write"))
+		shareAs(t, cluster, "/user/mia", withSam(rawFolder, "Read", "Write"))
 		mia, checkSam := logIn(t, cluster, "/user/mia"), drivePermissions+"?operation=Read&principal=sam"
-		mia.get(checkSam).says(t, "share "+id, "!may not Read")
-		mia.get(drivePermissions+"?operation=Read&principal=ann").says(t, "!share "+id)
+		mia.get(checkSam).says(t, "with /user/sam", "!may not Read")
+		mia.get(drivePermissions+"?operation=Read&principal=ann").says(t, "!with /user/sam")
 		mia.get(drivePermissions+"?operation=Read&principal=nobody-at-all").want(t, http.StatusBadRequest, `value="nobody-at-all"`)
 
 		grantTo(t, cluster, "/drive/p/d", "Read", "/user/sam")
-		mia.get(checkSam).says(t, "share "+id, "!may not Read")
+		mia.get(checkSam).says(t, "with /user/sam", "!may not Read")
 		revoke := mia.followLink(mia.get(drivePermissions), "Revoke")
-		still := "/drive/p/d/raw/ stays shared with sam (share " + id + ")"
+		still := "/drive/p/d/raw/ stays shared with sam"
 		revoke.says(t, still)
 		mia.submit(revoke, "operations", "Read").says(t, "Revoked Read from sam.", still)
 
 		mia.submit(mia.get("/do/deny-permission?path=/drive/p/d"), "to", "sam", "operations", "Read").says(t, "Denied", "!stays shared")
-		mia.get(checkSam).says(t, "may not Read", "!share "+id)
+		mia.get(checkSam).says(t, "may not Read", "!with /user/sam")
 		mia.get(rawAccess).says(t, "Not for sam")
 		mia.submit(mia.get("/do/share-file?path="+topFolder), "with", "sam").says(t, "does not work for sam")
 	})
@@ -251,8 +252,8 @@ func TestConfirmationsOfFolders(t *testing.T) {
 		mia := logIn(t, startWithFolders(t), "/user/mia")
 		mia.submit(mia.get("/do/create-folder?path="+topFolder), "name", "raw").want(t, http.StatusConflict, "already exists", `value="raw"`)
 
-		top := mia.submit(mia.followLink(mia.get(rawPage), "Move to the trash"))
-		restored := mia.submit(mia.followLink(top, "Restore"), "to", topFolder+"other/old")
+		mia.submit(mia.followLink(mia.get(rawPage), "Move to the trash"))
+		restored := mia.submit(mia.restoreForm(), "to", topFolder+"other/old")
 		restored.says(t, "Restored /drive/p/d/raw/ as /drive/p/d/other/old.", "old/")
 	})
 }

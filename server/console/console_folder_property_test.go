@@ -296,7 +296,21 @@ func (d *randomDrive) end(rt *rapid.T, reason listedReason) {
 		typed = append(typed, "to", to[1])
 	}
 	mia.submit(form, typed...).want(d.t, http.StatusOK, `class="notice"`)
+	if strings.HasPrefix(reason.forms[0], "/do/remove-recipient") {
+		d.noteReplacement(form)
+	}
 	if strings.HasPrefix(reason.forms[0], "/do/remove-member") {
 		d.members = slices.DeleteFunc(d.members, func(member string) bool { return member == reason.who })
 	}
+}
+
+var sharedFolder = regexp.MustCompile(`Shared</th><td>([^<]*)`)
+
+// noteReplacement records the share that the form remove-recipient has created for the other recipients.
+func (d *randomDrive) noteReplacement(form page) {
+	folder := sharedFolder.FindStringSubmatch(form.html)[1]
+	res, err := d.operator.Drive.Shares(d.t.Context(), &pb.DriveSharesRequest{Path: folder, Covering: true})
+	check(d.t)(res, err)
+	newest := res.Shares[len(res.Shares)-1]
+	d.shares = append(d.shares, madeShare{id: newest.Id, folder: strings.TrimPrefix(folder, d.path+"/")})
 }

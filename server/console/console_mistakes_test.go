@@ -19,12 +19,13 @@ func TestAnOldLoginIsOfferedANewLoginAndNoRequest(t *testing.T) {
 		member, _ := logInWithPassword(t, cluster, "/user/member")
 		const reset, setPassword = "/do/reset-two-factor?principal=%2Fuser%2Fmember", "/do/set-password?principal=%2Fuser%2Fmember"
 		admin.get(setPassword).says(t, "!Log in again")
+		opened := admin.get(reset)
 		time.Sleep(11 * time.Minute) // in virtual time
 
-		refused := admin.submit(admin.get(reset))
+		refused := admin.submit(opened)
 		refused.want(t, http.StatusForbidden, "Log in again", "next="+url.QueryEscape(reset))
 		refused.wantNo(t, "This needs approval")
-		admin.get(setPassword).want(t, http.StatusOK, "Log in again", "next="+url.QueryEscape(setPassword))
+		admin.get(setPassword).want(t, http.StatusOK, "Please log in again", `name="next" value="`+setPassword)
 		admin.get("/do/set-password?principal=/user/admin").says(t, "Open your profile", "!Log in again")
 		member.post("/do/reset-two-factor", "principal", "/user/admin").want(t, http.StatusForbidden, "This needs approval")
 	})

@@ -265,8 +265,8 @@ func TestRoleFormsAndGrants(t *testing.T) {
 		cluster := startWithData(t)
 		cluster.Change(servertest.Apply("/user/sam", "/role/staff"))
 		admin, mia := logIn(t, cluster, "/user/admin"), logIn(t, cluster, "/user/mia")
-		admin.submit(admin.get("/do/grant-role?principal=/data/lab"), "role", "lab").want(t, http.StatusBadRequest, "acquired permission grant")
-		admin.submit(admin.get("/do/create-user"), "principal", "/data/x", "role", "lab").want(t, http.StatusBadRequest, "acquired permission grant")
+		admin.submit(admin.get("/do/grant-role?principal=/data/lab"), "role", "lab").want(t, http.StatusBadRequest, "choose Grant access")
+		admin.submit(admin.get("/do/create-user"), "principal", "/data/x", "role", "lab").want(t, http.StatusBadRequest, "choose Grant access")
 
 		grantTo(t, cluster, "/role/lab", "ApplyRole", "/user/mia")
 		mia.get("/users/sam").says(t, "!Grant a role")

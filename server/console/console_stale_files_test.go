@@ -121,11 +121,11 @@ func TestALinkThatADenialStopsDoesNotStayOpen(t *testing.T) {
 		cluster.Principal("/user/mia", "/role/admin")
 		check(t)(cluster.Operator().Project.ChangeMember(t.Context(), &pb.ChangeMemberRequest{Project: "/project/p", Principal: "/user/ann", Deputy: new(true)}))
 		stopping := shareAs(t, cluster, "/user/ann", &pb.CreateShareRequest{Path: rawFolder, Link: true})
-		staying := shareAs(t, cluster, "/user/mia", &pb.CreateShareRequest{Path: rawFolder, Link: true})
+		shareAs(t, cluster, "/user/mia", &pb.CreateShareRequest{Path: topFolder + "other/", Link: true})
 		mia := logIn(t, cluster, "/user/mia")
 		for _, operation := range []string{"View", "Read"} {
 			preview := mia.get("/do/deny-permission?path=/drive/p/d&to=/user/ann&operations=" + operation)
-			preview.says(t, stopping+" of /drive/p/d stops giving Read", "(link "+staying+")", "!(link "+stopping+")")
+			preview.says(t, stopping+" of /drive/p/d stops giving Read", "other/ stays open", "!raw/ stays open")
 		}
 	})
 }
@@ -138,7 +138,7 @@ func TestEndingAShareThatHasEnded(t *testing.T) {
 		id := shareAs(t, cluster, "/user/mia", &pb.CreateShareRequest{Path: rawFolder, Link: true})
 		access := mia.get(rawAccess)
 		form := mia.followLink(access, "Stop sharing")
-		form.says(t, "The public link stops working", "!Share "+id)
+		form.says(t, "The public link stops working", "!The share")
 		check(t)(cluster.Operator().Drive.EndShare(t.Context(), &pb.EndShareRequest{Id: id}))
 		mia.submit(form).says(t, "has already ended", "!stops working")
 		mia.followLink(access, "Stop sharing").want(t, http.StatusNotFound, "has already ended")
@@ -146,7 +146,7 @@ func TestEndingAShareThatHasEnded(t *testing.T) {
 		// A share that has moved to another drive has not ended.
 		id = shareAs(t, cluster, "/user/mia", withSam(rawFolder))
 		check(t)(cluster.Operator().Drive.Create(t.Context(), &pb.CreateDriveRequest{Path: topFolder + "raw", KeepShares: true}))
-		mia.get("/do/end-share?id="+id+"&path="+topFolder).says(t, "Share "+id+" stops working")
+		mia.get("/do/end-share?id="+id+"&path="+topFolder).says(t, "The share stops working")
 	})
 }
 
@@ -169,7 +169,7 @@ func TestRestoringOntoATakenPath(t *testing.T) {
 		mia := logIn(t, cluster, "/user/mia")
 		mia.moveToTrash(rawFolder + "march/")
 		makeFolders(t, cluster, rawFolder+"march")
-		refused := mia.submit(mia.followLink(mia.get("/files/?path="+topFolder), "Restore"))
+		refused := mia.submit(mia.restoreForm())
 		refused.want(t, http.StatusConflict, "already exists", `aria-invalid="true"`)
 		mia.submit(refused, "to", "old").says(t, "as /drive/p/d/raw/old.", "old/")
 	})
@@ -182,7 +182,7 @@ func TestNamesOnThePagesOfFiles(t *testing.T) {
 		mia := logIn(t, cluster, "/user/mia")
 		mia.uploadFiles("quo%22te.txt", "1", "raw", "1").says(t, `Uploaded "quo"te.txt".`)
 		mia.get("/files/?path=/drive/p/d/quo%22te.txt").says(t, "by mia", "!/user/mia")
-		mia.get("/do/share-file?path="+rawFolder).says(t, "Names or logins", "Short names, such as climate")
+		mia.get("/do/share-file?path="+rawFolder).says(t, "Logins, full names", "Short names, such as climate")
 		id := shareAs(t, cluster, "/user/mia", withSam(rawFolder))
 		logIn(t, cluster, "/user/sam").get("/files/?q=mar&path=share:"+id).says(t, "raw/march/", "!share:")
 	})

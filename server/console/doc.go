@@ -5,14 +5,16 @@
 //
 // # Source files
 //
-//   - Routing and layout: web.go, menu.go, centre.go.
+//   - Routing and layout: web.go, menu.go, centre.go, scripts.go.
 //   - Helpers for pages: text.go, paging.go, search.go, person.go, chart.go, curve.go.
-//   - Logins and sessions: session.go, login_cookie.go, sso.go, oauth.go, device.go, codes.go, terms.go.
+//   - Logins and sessions: session.go, login_cookie.go, sso.go, oauth.go, device.go, codes.go,
+//     code_repeat.go, terms.go.
 //   - The form framework: form*.go, filter*.go, field_refusal.go, person_input.go, transaction.go,
 //     warnings.go, correction.go, access_preview.go.
 //   - Form definitions: actions*.go, new_account.go, account_edit.go, new_resource.go.
 //   - Home page and cluster status: home*.go, health.go, cluster.go.
-//   - Users and permissions: me.go, users.go, tree*.go, holders.go, permissions.go, review.go, audit.go.
+//   - Users and permissions: me.go, users.go, tree*.go, holders.go, permissions.go, roles.go,
+//     review.go, audit*.go.
 //   - Projects and quotas: projects.go, project_fields.go, project_department.go, members.go,
 //     class.go, invitation.go, project_review.go, claims.go.
 //   - Requests for approval: request*.go, pools.go.
@@ -20,6 +22,6 @@
 //   - Usage and billing: usage*.go, price*.go, spending.go, project_statement.go, statement_csv.go,
 //     statement_mail.go, monthly_file.go.
 //   - Jobs: job*.go.
-//   - Drives: files.go, file_preview.go, upload*.go, prepaid.go.
-//   - Access to files: file_access.go, shares.go, drive_grants.go, links.go.
+//   - Drives: files.go, folder_listing.go, file_preview.go, upload*.go, trash.go, drive_space.go, prepaid.go.
+//   - Access to files: file_access.go, shares.go, share_recipient.go, drive_grants.go, links.go.
 package console

@@ -132,9 +132,9 @@ func (v *visit) sharesThatRemain(req proto.Message, isPreview bool) (sentences [
 			case len(sentences) == maxRemainingShares:
 				return append(sentences, incomplete)
 			case s.Link:
-				sentences = append(sentences, fmt.Sprintf("%s stays open to anyone with the link (link %s)", s.Path, s.Id))
+				sentences = append(sentences, fmt.Sprintf("%s stays open to anyone with the link", s.Path))
 			default:
-				sentences = append(sentences, fmt.Sprintf("%s stays shared with %s (share %s)", s.Path, v.recipientsText(s.With), s.Id))
+				sentences = append(sentences, fmt.Sprintf("%s stays shared with %s", s.Path, v.recipientsText(s.With)))
 			}
 		}
 	}

@@ -35,6 +35,8 @@ var formSamples = map[string]string{
 	"leave-project.principal": "/user/admin", "remove-deputy.principal": "/user/bo", "remove-project.project": "/project/old",
 	"unarchive-project.project": "/project/old", "archive-project.project": "/project/old", "renew-allocation.end": "2005-12-31",
 	"summary": "We worked.", "project_review_months": "6", "mail-statements.month": "1999-10",
+	"rename-file.path": "/drive/p/d/misnamed.txt", "move-file.path": "/drive/p/d/misplaced.txt", "folder": "/drive/p/d/sorted/",
+	"empty-trash.path": "/drive/p/spare", "remove-drive.path": "/drive/p/spare",
 	"change-account.overdraft": "90,000",
 	"refund-slurm-job.run":     "5000-1", "undo-slurm-refund.run": "5000-1", "request-project.source": "/account/centre/pool/hpc",
 }
@@ -136,15 +138,23 @@ func (c *filledCentre) fillPeople(t *testing.T) {
 }
 
 func (c *filledCentre) fillFiles(t *testing.T) {
-	c.admin.uploadFiles("notes.txt", "first", "old.txt", "old").want(t, http.StatusOK, "Uploaded")
+	c.admin.uploadFiles("notes.txt", "first", "old.txt", "old", "misnamed.txt", "a", "misplaced.txt", "b").want(t, http.StatusOK, "Uploaded")
 	c.admin.submit(c.admin.get("/do/remove-file?path=/drive/p/d/old.txt")).want(t, http.StatusOK, "to the trash")
 	check(t)(c.As("/user/mia").Drive.Share(t.Context(), &pb.CreateShareRequest{Path: "/drive/p/d/", With: []string{"/user/newcomer"}}))
+	makeFolders(t, c.Cluster, "/drive/p/d/sorted")
+	shareAs(t, c.Cluster, "/user/mia", &pb.CreateShareRequest{Path: "/drive/p/d/sorted/", With: []string{"/user/newcomer", "/user/bo"}})
+	check(t)(c.Operator().Drive.Create(t.Context(), &pb.CreateDriveRequest{Path: "/drive/p/spare"}))
+	// The share of a disabled user is inactive.
+	c.Principal("/user/leaver")
+	check(t)(c.Operator().Project.AddMember(t.Context(), &pb.AddMemberRequest{Project: "/project/p", Principal: "/user/leaver"}))
+	shareAs(t, c.Cluster, "/user/leaver", &pb.CreateShareRequest{Path: "/drive/p/d/notes.txt", With: []string{"/user/newcomer"}})
+	check(t)(c.Operator().Identity.Disable(t.Context(), &pb.DisableRequest{Principal: "/user/leaver"}))
 }
 
 // crawl follows the links of the console. It opens one address of each shape.
 func (c *filledCentre) crawl(t *testing.T) {
 	// Links do not lead to all pages.
-	waiting := []string{"/", "/me", "/me/keys", "/terms", "/device", "/review", "/search?q=p", "/files/?path=/drive/p/d/", "/tree/data/wide?operation=Read&principal=/user/ann&to="}
+	waiting := []string{"/", "/me", "/me/keys", "/terms", "/device", "/review", "/search?q=p", "/files/?path=/drive/p/d/", "/files/trash?path=/drive/p/d", "/tree/data/wide?operation=Read&principal=/user/ann&to="}
 	seen := make(map[string]bool)
 	for ; len(waiting) > 0; waiting = waiting[1:] {
 		address, err := url.Parse(waiting[0])

@@ -43,15 +43,16 @@ type rival struct {
 var formsThatLoseNothing = map[string][]string{
 	"it creates something, and is refused if that exists": {
 		"create-project", "request-project", "create-user", "create-resource", "open-account", "create-drive", "create-folder",
-		"separate-folder", "renew-allocation", "restore-file", "add-member",
+		"separate-folder", "renew-allocation", "restore-file", "add-member", "rename-file", "move-file",
 	},
 	"it adds to a list": {
 		"grant-allocation", "grant-role", "create-access-key", "create-service-key", "add-ssh-key", "share-file", "publish-file",
-		"invite-guest", "deny-permission", "restore-version",
+		"invite-guest", "deny-permission", "restore-version", "grant-this-role", "adopt-share",
 	},
 	"it removes what it names, in whatever state that is": {
 		"revoke-role", "revoke-access-key", "remove-ssh-key", "revoke-invitation", "revoke-permission", "remove-denial", "end-share",
 		"remove-file", "remove-caps", "cancel-job", "cancel-allocation", "discard-usage", "leave-project", "log-out-user", "reset-two-factor",
+		"remove-recipient", "empty-trash", "remove-drive",
 	},
 	"it switches one thing on or off": {
 		"add-deputy", "remove-deputy", "archive-project", "unarchive-project", "disable-user",

@@ -98,7 +98,7 @@ func (p *fileAccess) fetchShares(v *visit) (err error) {
 	for i, row := range p.Shares {
 		for _, denied := range p.Denied {
 			mayInclude := func(recipient string) bool { return isGroup(recipient) || isAtOrBelow(denied, recipient) }
-			if shareAllows(row.DriveShare, "Read") && slices.ContainsFunc(row.With, mayInclude) {
+			if shareAllows(row.DriveShare, "Read") && slices.ContainsFunc(row.Recipients, mayInclude) {
 				p.Shares[i].Except = append(p.Shares[i].Except, denied)
 			}
 		}

@@ -2,6 +2,8 @@ package console
 
 import (
 	"cmp"
+	"context"
+	"crypto/rand"
 	"net/http"
 	"strings"
 
@@ -77,26 +79,34 @@ type folderPage struct {
 	Text string
 	// Files are the contents of a folder, or the versions of a file.
 	Files list[*pb.DriveFile]
+	// Exposed has, by path, the files and folders of the drive that have a share or a link of their own.
+	Exposed map[string]exposure
+	// TooLargeToSort reports that Files are sorted by name, although the user has asked for another order.
+	TooLargeToSort bool
 	// Inner are the drives below a folder, on its first page.
 	Inner  []*pb.DriveInfo
 	Crumbs []crumb
 	// DrivePath is the drive that has the file or folder. It is empty if the user came through a share.
 	DrivePath string
-	// Drive, Trash and Shares are set at the top of a drive.
+	// Drive and Shares are set at the top of a drive.
 	Drive  *pb.DriveInfo
-	Trash  list[*pb.TrashEntry]
 	Shares list[shareRow]
-	// Writable reports that the user may add files, and Removable that the user may move this one to the trash.
+	// Writable reports that the user may add files, and Removable that the user may rename, move or trash this one.
 	Writable, Removable bool
-	// IsShared and IsPublic report that a share or a link opens it, as far as the user can see.
-	IsShared, IsPublic bool
+	// Administers is set only at the top of a drive.
+	Administers bool
+	exposure
 	// Preview is set for a file.
 	Preview filePreview
 	// JobPage is set for the result of a job that the user may see.
 	JobPage string
 	// share is the one through which the user came, or nil.
 	share *pb.DriveShare
+	order fileOrder
 }
+
+// Once returns a new id for a copy of the page's form, so that submitting it twice has one effect.
+func (folderPage) Once() string { return rand.Text() }
 
 // ShownPath returns the path of a file below the folder, as the user knows it.
 func (p folderPage) ShownPath(path string) string { return pathInShare(p.share, path) }
@@ -146,14 +156,13 @@ func browseFiles(v *visit) error {
 		page.JobPage = v.jobPageIfVisible(file.GetJob())
 		return v.show("file", title, "", page)
 	}
-	fetch := v.filesIn(file.Path, page.Text != "")
-	if page.Text != "" {
-		fetch = filtered(fetch, maxItems, func(f *pb.DriveFile) bool { return matches(page.Text, fileName(f.Path)) })
-	}
-	if page.Files, err = scanList(v, "cursor", rows, maxFilterFetches, fetch); err != nil {
+	if err := page.listFiles(v); err != nil {
 		return err
 	}
-	if page.Text == "" && !v.URL.Query().Has("cursor") {
+	if err := page.markExposed(v); err != nil {
+		return err
+	}
+	if page.Text == "" && !v.URL.Query().Has("cursor") && !v.URL.Query().Has("skip") {
 		page.Inner, err = driveclient.InnerDrives(v.Context(), v.drive, file.Path)
 		if err != nil && !isHidden(err) {
 			return err
@@ -191,8 +200,7 @@ func (p *folderPage) describeDrive(v *visit) error {
 		return err
 	}
 	for _, s := range covering {
-		p.IsPublic = p.IsPublic || s.Inactive == "" && s.Link
-		p.IsShared = p.IsShared || s.Inactive == "" && len(s.With) > 0
+		p.add(s)
 	}
 	if p.Writable, err = v.can("Write", drive.Path); err != nil {
 		return err
@@ -202,27 +210,22 @@ func (p *folderPage) describeDrive(v *visit) error {
 		return nil
 	}
 	p.Drive = drive
-	p.Trash, err = fetchList(v, "trash_cursor", rows, func(cursor string, limit uint32) ([]*pb.TrashEntry, string, error) {
-		res, err := v.drive.Trash(v.Context(), &pb.DrivePageRequest{Path: drive.Path, Cursor: cursor, Limit: limit})
-		return res.GetEntries(), res.GetCursor(), err
-	})
-	if err != nil {
+	if p.Administers, err = v.can("Admin", drive.Path); err != nil {
 		return err
 	}
-	administers, err := v.can("Admin", drive.Path)
-	if err != nil {
-		return err
-	}
-	p.Shares, err = fetchList(v, "shares_cursor", rows, v.shareRows(v.sharesOf(drive.Path), p.Path, administers))
+	p.Shares, err = fetchList(v, "shares_cursor", rows, v.shareRows(v.sharesOf(drive.Path), p.Path, p.Administers))
 	return err
 }
 
 // driveOf returns the drive that has a file or folder, or nil if the user may not see it. Projects and
 // drives can be nested, so it is the deepest drive on the path.
-func (v *visit) driveOf(folder string) (*pb.DriveInfo, error) {
+func (v *visit) driveOf(folder string) (*pb.DriveInfo, error) { return v.driveAt(v.Context(), folder) }
+
+// driveAt is driveOf for work that may outlast pageTimeout.
+func (v *visit) driveAt(ctx context.Context, folder string) (*pb.DriveInfo, error) {
 	names := strings.Split(strings.TrimSuffix(folder, "/"), "/")
 	for end := len(names); end >= 3; end-- { // up to /drive/NAME
-		drive, err := v.drive.Describe(v.Context(), &pb.DrivePathRequest{Path: strings.Join(names[:end], "/")})
+		drive, err := v.drive.Describe(ctx, &pb.DrivePathRequest{Path: strings.Join(names[:end], "/")})
 		if !isHidden(err) && !isInvalid(err) {
 			return drive, err
 		}
@@ -230,7 +233,7 @@ func (v *visit) driveOf(folder string) (*pb.DriveInfo, error) {
 	return nil, nil
 }
 
-// download redirects to a signed URL of this node, which serves the file in a sandbox.
+// download redirects to a signed URL of this node, which serves the file as an attachment.
 func download(v *visit) error {
 	query := v.URL.Query()
 	file := &pb.StatFileRequest{Path: query.Get("path"), Version: query.Get("version")}
@@ -238,7 +241,7 @@ func download(v *visit) error {
 	if err != nil {
 		return err
 	}
-	http.Redirect(v.w, v.Request, signed.Downloads[0].Request.Url, http.StatusSeeOther)
+	http.Redirect(v.w, v.Request, signed.Downloads[0].Request.Url+"?download", http.StatusSeeOther)
 	return nil
 }
 

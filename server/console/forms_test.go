@@ -25,7 +25,9 @@ func TestEnterHasOneMeaning(t *testing.T) {
 		}
 		for _, form := range forms.FindAllString(string(text), -1) {
 			typed := strings.Count(form, "<input") > strings.Count(form, `<input type="hidden"`)
-			if typed && strings.Contains(form, `method="post"`) && strings.Count(form, "<button") > 1 {
+			// In a folder's listing nothing is typed, and the first button only downloads the selected files.
+			isListing := strings.HasPrefix(form, `<form class="listing" method="post" action="/files/zip">`)
+			if typed && !isListing && strings.Contains(form, `method="post"`) && strings.Count(form, "<button") > 1 {
 				t.Errorf("%s has a form with a field and several buttons:\n%s", name, form)
 			}
 		}

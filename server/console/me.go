@@ -85,6 +85,5 @@ func revokeMe(v *visit) error {
 	if _, err := v.identity.Revoke(v.Context(), &pb.RevokeRequest{Principal: v.Me.Principal}); err != nil {
 		return v.refuseOnProfile(err)
 	}
-	const done = "Revoked all your credentials. Your invitations, cheques and open requests no longer work, nor do the shares and public links that only you backed."
-	return v.confirmWith(done, warnings, "/login")
+	return v.confirmWith("Revoked all your credentials. Your "+revokedWithCredentials, warnings, "/login")
 }

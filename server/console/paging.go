@@ -1,9 +1,11 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"net/url"
 	"slices"
+	"strconv"
 
 	"acquired/proto/fault"
 )
@@ -70,15 +72,37 @@ func fetchOptionalList[T any](v *visit, param string, limit int, fetch fetchFunc
 }
 
 // fetchAll returns a whole list, or an error if it is too long for a page to add up.
-func fetchAll[T any](what string, fetch fetchFunc[T]) (all []T, _ error) {
+func fetchAll[T any](what string, fetch fetchFunc[T]) ([]T, error) {
+	all, isComplete, err := fetchUpTo(maxFetches, fetch)
+	if err == nil && !isComplete {
+		return nil, fault.Exhausted.New("too much data: this page can examine at most %d %s", maxFetches*maxItems, what)
+	}
+	return all, err
+}
+
+// fetchUpTo returns as much of a list as a number of API calls give.
+func fetchUpTo[T any](fetches int, fetch fetchFunc[T]) (all []T, isComplete bool, _ error) {
 	cursor := ""
-	for range maxFetches {
+	for range fetches {
 		items, next, err := fetch(cursor, maxItems)
 		if all, cursor = append(all, items...), next; err != nil || cursor == "" {
-			return all, err
+			return all, err == nil, err
 		}
 	}
-	return nil, fault.Exhausted.New("too much data: this page can examine at most %d %s", maxFetches*maxItems, what)
+	return all, false, nil
+}
+
+// pageOfSorted returns one page of a list that the console has sorted itself, from the query parameter skip.
+func pageOfSorted[T any](v *visit, all []T) (list[T], error) {
+	skip, err := strconv.Atoi(cmp.Or(v.URL.Query().Get("skip"), "0"))
+	if err != nil || skip < 0 {
+		return list[T]{}, fault.Invalid.New("the parameter skip must be a number of rows")
+	}
+	rest := all[min(skip, len(all)):]
+	if len(rest) <= rows {
+		return list[T]{Items: rest, Empty: len(all) == 0}, nil
+	}
+	return list[T]{Items: rest[:rows], Next: v.with("skip", strconv.Itoa(skip+rows))}, nil
 }
 
 // filtered wraps fetch so that it returns only the items for which keep is true. Each call examines up to batch items,

@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/shared/frontend/person"
 )
 
 // personKind is a user, typed as a login, an e-mail address or a full name. peopleKind is several.
 var (
-	personKind = newPersonKind("A login, an e-mail address or a full name. Type a part of a name to get suggestions.", func(typed string) []string { return []string{typed} })
-	peopleKind = newPersonKind("Logins, e-mail addresses or full names, separated by commas.", splitNames)
+	personKind = newPersonKind("A login, a full name, or an e-mail address that you can see. Type a part of a name to get suggestions.", func(typed string) []string { return []string{typed} })
+	peopleKind = newPersonKind("Logins, full names, or e-mail addresses that you can see, separated by commas.", splitNames)
 )
 
 func splitNames(typed string) (names []string) {
@@ -59,10 +60,12 @@ func (v *visit) readPeople(names []string) (string, error) {
 			paths = append(paths, match.Person.Path)
 		case person.IsPath(match.Name):
 			paths = append(paths, match.Name)
+		case len(match.Candidates) > 0 && match.Reason == "unknown":
+			return "", errors.New(fault.Quote(match.Name) + " is not a whole name or login: choose whom you mean")
 		case len(match.Candidates) > 0:
 			return "", errors.New(match.Problem + ": choose whom you mean")
 		case match.Address != "":
-			return "", errors.New(match.Problem + ". Somebody who has never logged in can be invited on the project's page")
+			return "", errors.New(match.Problem + ". The address may be hidden from you, so try a name or a login. Somebody who has never logged in can be invited on the project's page")
 		default:
 			return "", errors.New(match.Problem)
 		}

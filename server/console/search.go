@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 const (
@@ -17,7 +19,7 @@ const (
 	// These limit the items that a search examines. searchedJobs applies twice: to the user's newest jobs, and to the
 	// jobs of other people.
 	searchedProjects, searchedFiles, searchedJobs = 5000, 5000, 500
-	// searchedPlaces limits the drives, queues and projects that it looks into.
+	// searchedPlaces limits the drives, shares, queues and projects that it looks into.
 	searchedPlaces = 20
 )
 
@@ -243,21 +245,54 @@ func (v *visit) jobsOfOthers() (lists []*pb.JobsRequest, partial bool, err error
 	return lists, moreQueues != "" || moreProjects != "", err
 }
 
+// searchFiles looks into the user's drives, and into what others have shared with the user.
 func searchFiles(v *visit, r *results, text string) error {
-	all, more, err := v.drivesUnder("")("", searchedPlaces)
-	r.Partial = more != ""
-	for _, drive := range all {
+	drives, moreDrives, err := v.drivesUnder("")("", searchedPlaces)
+	if err != nil && !isHidden(err) {
+		return err
+	}
+	shares, moreShares, err := v.sharesOf("")("", searchedPlaces)
+	if err != nil {
+		return err
+	}
+	r.Partial = moreDrives != "" || moreShares != ""
+	// A file can be in a drive and in several shares.
+	seenVersions := make(map[string]bool)
+	searchBelow := func(top string, share *pb.DriveShare) error {
+		_, err := scan(r, searchedFiles/(len(drives)+len(shares)), maxItems, v.filesIn(top+"/", true), func(f *pb.DriveFile) {
+			if (matches(text, fileName(f.Path)) || f.Path == text) && (f.Folder || !seenVersions[f.Version]) {
+				seenVersions[f.Version] = true
+				r.add(hit{Address: filePage(f.Path), Name: fileName(f.Path), Detail: pathInShare(share, parentFolder(f.Path)), State: sharedState(share)})
+			}
+		})
+		if isHidden(err) || share != nil && (isInvalid(err) || errors.Is(err, fault.Conflict)) { // a share can be of one file
+			return nil
+		}
+		return err
+	}
+	for _, drive := range drives {
 		if matches(text, drive.Path) {
 			r.add(hit{Address: filePage(drive.Path), Name: drive.Path})
 		}
-		_, err := scan(r, searchedFiles/len(all), maxItems, v.filesIn(drive.Path+"/", true), func(f *pb.DriveFile) {
-			if matches(text, fileName(f.Path)) || f.Path == text {
-				r.add(hit{Address: filePage(f.Path), Name: fileName(f.Path), Detail: parentFolder(f.Path)})
-			}
-		})
-		if err != nil && !isHidden(err) {
+		if err := searchBelow(drive.Path, nil); err != nil {
 			return err
 		}
 	}
-	return err
+	for _, share := range shares {
+		if matches(text, share.Name) {
+			r.add(hit{Address: filePage(share.Path), Name: share.Name, State: sharedState(share)})
+		}
+		if err := searchBelow(share.Path, share); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sharedState marks a hit that was found through a share, which may be nil.
+func sharedState(share *pb.DriveShare) string {
+	if share == nil {
+		return ""
+	}
+	return "shared"
 }

@@ -2,11 +2,15 @@ package console
 
 import (
 	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
+	"acquired/fsm/core/command"
 	"acquired/fsm/identity"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -22,6 +26,8 @@ const (
 	sessionCookie = "acquired"
 	// deviceCookie marks a remembered device, which needs no two-factor code.
 	deviceCookie = "acquired-device"
+	// browserCookie is a random secret, by which a repeated login form is known to come from the same browser.
+	browserCookie = "acquired-browser"
 )
 
 func (s *site) cookieName(name string) string {
@@ -76,6 +82,9 @@ type loginForm struct {
 	Sources []sourceapi.Link
 }
 
+// Once returns a new id for a copy of the form, so that a later login is not taken for a repetition.
+func (loginForm) Once() string { return rand.Text() }
+
 // Invited reports whether the user is on the way to an invitation.
 func (f loginForm) Invited() bool { return invitation.CodeIn(f.Next) != "" }
 
@@ -83,6 +92,9 @@ func (f loginForm) Invited() bool { return invitation.CodeIn(f.Next) != "" }
 func (s *site) writeLogin(w http.ResponseWriter, r *http.Request, status int, form loginForm) {
 	if s.Sources != nil {
 		form.Sources = s.Sources.LoginLinks()
+	}
+	if s.cookie(r, browserCookie) == "" {
+		s.setCookie(w, browserCookie, rand.Text(), 0)
 	}
 	notice, _ := url.QueryUnescape(s.cookie(r, noticeCookie))
 	if notice != "" {
@@ -114,6 +126,22 @@ func (v *visit) requireRecentLogin(next string) bool {
 	}
 	http.Redirect(v.w, v.Request, v.loginAgain(next), http.StatusSeeOther)
 	return false
+}
+
+// afterRecentLogin wraps the page of a form. If the form requires a recent login, it asks for one before the user fills
+// anything in. A login that the login page cannot repeat gets a note on the form instead.
+func afterRecentLogin(show func(*visit) error) func(*visit) error {
+	return func(v *visit) error {
+		canRepeat := v.Me.Method == command.ByPassword || v.Me.Method == command.BySource
+		if !canRepeat || !actions[v.PathValue("action")].needsRecentLogin {
+			return show(v)
+		}
+		f, err := v.openForm(v.URL.Query())
+		if err != nil || !f.lacksRecentLogin(v) || f.detour != nil && f.detour(v, f.values) != nil {
+			return show(v)
+		}
+		return v.goTo(v.loginAgain(v.URL.RequestURI()))
+	}
 }
 
 // loginAgain returns the address of the login page that asks the user for a recent login, and continues to next.
@@ -157,7 +185,7 @@ func (s *site) login(w http.ResponseWriter, r *http.Request) {
 	if form.Remember {
 		request.Remember = browserOf(r.UserAgent())
 	}
-	credential, err := pb.NewIdentityClient(s.API.As(r, "")).LoginPassword(r.Context(), request)
+	credential, err := s.loginOnce(r, request)
 	if codes := postedCodes(r, request.CodesId); err != nil && codes != nil {
 		s.askFirstCode(w, r, form, codes, firstCodeRefusal(err))
 		return
@@ -180,6 +208,39 @@ func (s *site) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	http.Redirect(w, r, form.Next, http.StatusSeeOther)
+}
+
+const (
+	// doubleClickWindow is how long a browser can repeat its login form, and get the same session.
+	doubleClickWindow = 10 * time.Second
+	loginTimeout      = time.Minute
+)
+
+// loginOnce logs in, or returns the credential that the same form of the same browser has just obtained. A browser that
+// holds the session can also reload the page with its first recovery codes.
+func (s *site) loginOnce(r *http.Request, request *pb.LoginPasswordRequest) (*pb.Credential, error) {
+	// A second click cancels the first request, which may already have used up the code.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), loginTimeout)
+	defer cancel()
+	api := pb.NewIdentityClient(s.API.As(r, ""))
+	var key repeatKey
+	if r.PostFormValue("once") != "" {
+		key = repeatKeyOf(r, s.cookie(r, browserCookie))
+	}
+	credential, age, err := s.logins.answer(key, func() (*pb.Credential, time.Duration, error) {
+		credential, err := api.LoginPassword(ctx, request)
+		if len(credential.GetRecoveryCodes()) > 0 {
+			return credential, recentLoginWindow, err
+		}
+		return credential, doubleClickWindow, err
+	})
+	if err != nil || age < doubleClickWindow {
+		return credential, err
+	}
+	if subtle.ConstantTimeCompare([]byte(s.cookie(r, sessionCookie)), []byte(credential.Token)) == 1 {
+		return credential, nil
+	}
+	return api.LoginPassword(ctx, request)
 }
 
 // browserOf returns a label for the list of remembered devices, such as "Firefox on Linux", from a User-Agent

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/shared/frontend/person"
 )
 
 // This file fetches and describes shares and public links, for every page that lists them.
@@ -38,6 +40,14 @@ func (v *visit) findShare(drive, id string) (*pb.DriveShare, error) {
 		return nil, err
 	}
 	return found[0], nil
+}
+
+// shareOfPath returns the received share that a path leads through, or nil.
+func (v *visit) shareOfPath(path string) (*pb.DriveShare, error) {
+	if shareID(path) == "" {
+		return nil, nil
+	}
+	return v.findShare("", shareID(path))
 }
 
 // shareHasEnded explains a share that the API does not find.
@@ -103,9 +113,11 @@ func (v *visit) mayEnd(s *pb.DriveShare, administersDrive bool) bool {
 	return administersDrive || slices.Contains(s.Backers, v.Me.Principal) || slices.Contains(s.Askers, v.Me.Principal)
 }
 
-// shareRow is a share or link in a list.
+// shareRow is a link, a share, or one recipient of a share in a list.
 type shareRow struct {
 	*pb.DriveShare
+	// Recipients are those of With that the row is about.
+	Recipients []string
 	// URL is that of a link, if the user may have it.
 	URL string
 	// Ability is empty if the share is inactive.
@@ -114,7 +126,18 @@ type shareRow struct {
 	Except []string
 	// End leads to the form that ends the share.
 	End offeredAction
+	// Adoption is the address of the form that makes an inactive share work again, or empty.
+	Adoption string
 }
+
+// inactiveWords replace those of the API's reasons that need the glossary.
+var inactiveWords = map[string]string{
+	person.NoBacker:                  "whoever shared it has lost that permission, or was logged out everywhere",
+	"no backer may read its version": "whoever shared it can no longer read this version",
+}
+
+// WhyInactive says why the share does not work.
+func (r shareRow) WhyInactive() string { return cmp.Or(inactiveWords[r.Inactive], r.Inactive) }
 
 // offeredAction is a link to a form.
 type offeredAction struct{ Label, Address string }
@@ -124,7 +147,7 @@ func (v *visit) shareRows(fetch fetchFunc[*pb.DriveShare], page string, administ
 	return func(cursor string, limit uint32) (all []shareRow, next string, err error) {
 		shares, next, err := fetch(cursor, limit)
 		for _, s := range shares {
-			row := shareRow{DriveShare: s, End: offeredAction{"Stop sharing", formAddress("end-share", "id", s.Id, "path", page)}}
+			row := shareRow{DriveShare: s, Recipients: s.With, End: offeredAction{"Stop sharing", formAddress("end-share", "id", s.Id, "path", page)}}
 			if !v.mayEnd(s, administersDrive) {
 				row.End.Label = "Ask to stop sharing"
 			}
@@ -139,7 +162,18 @@ func (v *visit) shareRows(fetch fetchFunc[*pb.DriveShare], page string, administ
 					return nil, "", err
 				}
 			}
-			all = append(all, row)
+			if s.Inactive == person.NoBacker {
+				row.Adoption = formAddress("adopt-share", "id", s.Id, "path", page)
+			}
+			if !v.canStopForOne(s, administersDrive) {
+				all = append(all, row)
+				continue
+			}
+			for _, recipient := range s.With {
+				row.Recipients = []string{recipient}
+				row.End.Address = formAddress("remove-recipient", "id", s.Id, "path", page, "recipient", recipient)
+				all = append(all, row)
+			}
 		}
 		return all, next, err
 	}
@@ -148,12 +182,4 @@ func (v *visit) shareRows(fetch fetchFunc[*pb.DriveShare], page string, administ
 // isFolderAbove reports whether folder, which must end in a slash to be one, contains path.
 func isFolderAbove(folder, path string) bool {
 	return strings.HasSuffix(folder, "/") && strings.HasPrefix(path, folder) && path != folder
-}
-
-// shareLabel names a share or link by its id.
-func shareLabel(s *pb.DriveShare) string {
-	if s.Link {
-		return "link " + s.Id
-	}
-	return "share " + s.Id
 }

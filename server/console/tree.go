@@ -34,6 +34,8 @@ type treePage struct {
 	// Operations are the choices in the form.
 	Operations []string
 	Question   question
+	// Role is nil unless the node is a role.
+	Role *rolePart
 }
 
 // rule is one row of the table of clauses. It combines the clauses that differ only in their operation.
@@ -85,6 +87,11 @@ func tree(v *visit) error {
 	page.groupRules(relevant)
 	if err := page.fetchAccess(v, path, relevant); err != nil {
 		return err
+	}
+	if isRole(described.Node) {
+		if page.Role, err = v.describeRole(path); err != nil {
+			return err
+		}
 	}
 	shown := "acquired acl describe " + path
 	if q := v.URL.Query(); q.Get("operation") != "" {
@@ -167,6 +174,24 @@ func (p *treePage) fetchAccess(v *visit, path string, operations []string) (err 
 		return nil
 	}
 	return err
+}
+
+// leafNames says what the nodes are that the API calls "leaf" or "kept", by their top-level directory.
+var leafNames = map[string]string{
+	"user": "user", "workload": "workload", "role": "role", "project": "project", "resource": "resource", "queue": "queue",
+	"drive": "drive", "data": "dataset",
+}
+
+// KindOf says what a node is, or returns "" if there is no everyday word for it.
+func (treePage) KindOf(n *pb.Node) string {
+	if n.Kind == "directory" || n.Kind == "account" {
+		return n.Kind
+	}
+	top, below, _ := strings.Cut(strings.TrimPrefix(n.Path, "/"), "/")
+	if below == "" {
+		return "directory"
+	}
+	return leafNames[top]
 }
 
 // InDrives reports whether shares and public links can give access too.

@@ -18,7 +18,9 @@ import (
 	"acquired/server/transport/call"
 )
 
-const uploadPath = "/files/upload"
+// uploadedPath answers with no content. A script that has uploaded is sent there, so that the report is left for the page
+// that it opens next.
+const uploadPath, uploadedPath = "/files/upload", "/files/uploaded"
 
 const (
 	// maxBufferedUpload limits each of several files that are uploaded at once. The folder's page states it.
@@ -49,12 +51,16 @@ func upload(v *visit) error {
 		}
 		one := r.WithContext(r.Context())
 		one.Body = io.NopCloser(content)
-		return v.site.Upload(v.w, one, v.drive, &pb.NewUpload{Path: folder + name, Size: uint64(size)})
+		err := v.site.Upload(v.w, one, v.drive, &pb.NewUpload{Path: folder + name, Size: uint64(size)})
+		return v.explainLackOfSpace(r.Context(), err, folder, textfile.FormatSize(uint64(size)))
 	}
 	body := &patientBody{ReadCloser: r.Body, control: http.NewResponseController(v.w)}
 	defer body.end()
 	r.Body = body
 	outcome, stop := formfile.Each(r, v.reserveUploadBuffer, store)
+	if stop != nil {
+		formfile.Discard(v.w, body.ReadCloser)
+	}
 	isComplete := stop == nil && len(outcome.Refused) == 0
 	if len(outcome.Stored) == 0 {
 		// The report would be lost if the folder's page does not open.
@@ -62,7 +68,11 @@ func upload(v *visit) error {
 			return cmp.Or(stop, err)
 		}
 	}
-	return v.confirmWith(uploadNotice(outcome.Stored, isComplete), v.uploadWarnings(outcome, stop), filePage(folder))
+	next := filePage(folder)
+	if r.Header.Get("X-Requested-With") != "" {
+		next = uploadedPath
+	}
+	return v.confirmWith(uploadNotice(outcome.Stored, isComplete), v.uploadWarnings(outcome, stop), next)
 }
 
 // reserveUploadBuffer returns one of the node's few buffers, or an empty one if all are in use. Only several files need

@@ -18,7 +18,7 @@ const (
 	maxRefusalBytes = 700
 )
 
-const quoteWarning = `Browsers send " and %22 in a name alike, and both are stored as ". To keep %22, upload with the command line`
+const quoteWarning = `Browsers send " and %22 in a name alike, and both are stored as ". To keep %22, rename the file`
 
 // uploadNotice confirms the files that were stored.
 func uploadNotice(stored []string, isComplete bool) string {

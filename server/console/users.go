@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -24,9 +23,52 @@ func (v *visit) searchPeople(req *pb.SearchPeopleRequest) fetchFunc[*pb.Person] 
 type usersPage struct {
 	Text         string
 	OnlyDisabled bool
-	Users        list[*pb.Person]
+	Users        list[userRow]
 	// Prefix starts the name of a new user in the listed directory, such as "optics/".
 	Prefix string
+}
+
+// userRow is a user in the list.
+type userRow struct {
+	*pb.Person
+	Roles []heldRole
+	userLogin
+}
+
+// userLogin is what the visitor may know of a user's login.
+type userLogin struct {
+	// Access is nil unless the visitor is the user, or administers the user.
+	Access *person.Login
+}
+
+// LockedUntil returns the end of the user's lockout, or 0 if there is none now.
+func (l userLogin) LockedUntil() int64 {
+	if l.Access == nil || l.Access.Password.LockedUntilUnixNanos <= time.Now().UnixNano() {
+		return 0
+	}
+	return l.Access.Password.LockedUntilUnixNanos
+}
+
+// userRows adds their roles and logins to the users that fetch lists.
+func (v *visit) userRows(fetch fetchFunc[*pb.Person]) fetchFunc[userRow] {
+	return func(cursor string, limit uint32) (all []userRow, next string, err error) {
+		people, next, err := fetch(cursor, limit)
+		for _, p := range people {
+			node, err := v.acl.Describe(v.Context(), &pb.DescribeRequest{Path: p.Path})
+			if isHidden(err) { // removed since
+				continue
+			}
+			if err != nil {
+				return nil, "", err
+			}
+			row := userRow{Person: p, Roles: rolesOf(node)}
+			if row.Access, err = person.LoginOf(v.Context(), v.identity, p.Path); err != nil {
+				return nil, "", err
+			}
+			all = append(all, row)
+		}
+		return all, next, err
+	}
 }
 
 func users(v *visit) error {
@@ -41,7 +83,7 @@ func users(v *visit) error {
 	page := usersPage{Text: v.searched(), OnlyDisabled: v.URL.Query().Has("disabled")}
 	page.Prefix = strings.TrimPrefix(under+"/", "/user/")
 	req := &pb.SearchPeopleRequest{Text: page.Text, Under: under, Disabled: page.OnlyDisabled}
-	if page.Users, err = fetchList(v, "cursor", rows, v.searchPeople(req)); err != nil {
+	if page.Users, err = fetchList(v, "cursor", rows, v.userRows(v.searchPeople(req))); err != nil {
 		return err
 	}
 	return v.show("users", "Users", "acquired user list", page)
@@ -60,20 +102,8 @@ type userPage struct {
 	Credentials []string
 	Roles       []heldRole
 	Projects    list[*pb.ProjectDescription]
-	// Access is nil unless the visitor is the user, or administers the user.
-	Access *person.Login
+	userLogin
 }
-
-// LockedUntil returns the end of the user's lockout, or 0 if there is none now.
-func (p userPage) LockedUntil() int64 {
-	if until := p.Access.Password.LockedUntilUnixNanos; until > time.Now().UnixNano() {
-		return until
-	}
-	return 0
-}
-
-// heldRole is a role of a user. Number is that of its annotation, or empty if the visitor cannot revoke it here.
-type heldRole struct{ Name, Path, Number string }
 
 func user(v *visit, node *pb.DescribeResponse) error {
 	found, err := person.Match(v.Context(), pb.NewPeopleClient(v.Caller), []string{node.Node.Path})
@@ -90,25 +120,17 @@ func user(v *visit, node *pb.DescribeResponse) error {
 	if page.ChangesRoles, err = mayChangeRoles(v, values{"principal": page.Path}); err != nil {
 		return err
 	}
-	annotations := slices.Clone(node.Annotations)
-	for _, inherited := range node.Inherited {
-		annotations = append(annotations, inherited.Annotation)
-	}
-	for i, a := range annotations {
-		if role := a.GetRole(); role != nil && !strings.HasPrefix(role.Path, "/role/in/") {
-			held := heldRole{Name: roleWords([]*pb.RoleName{role}), Path: role.Path}
-			revocable := page.Administers
-			if !revocable && page.ChangesRoles && role.Path != "" {
-				if revocable, err = v.canAny(need{"ApplyRole", role.Path}); err != nil {
-					return err
-				}
+	for _, held := range rolesOf(node) {
+		revocable := page.Administers
+		if !revocable && page.ChangesRoles && held.Path != "" {
+			if revocable, err = v.canAny(need{"ApplyRole", held.Path}); err != nil {
+				return err
 			}
-			// Inherited roles follow the user's own in annotations, and cannot be revoked on this page.
-			if revocable && i < len(node.Annotations) {
-				held.Number = strconv.FormatUint(a.Unique, 10)
-			}
-			page.Roles = append(page.Roles, held)
 		}
+		if !revocable {
+			held.Number = ""
+		}
+		page.Roles = append(page.Roles, held)
 	}
 	res, err := v.identity.Principals(v.Context(), &pb.PrincipalsRequest{Under: page.Path})
 	if err != nil {

@@ -25,7 +25,7 @@ func (v *visit) confirmWith(notice string, warnings []string, address string) er
 	size := 0
 	for i, warning := range warnings {
 		if size += len(warning); size > maxWarningBytes {
-			shown = append(shown, fmt.Sprintf("Warnings that do not fit here: %d. The command line shows all.", len(warnings)-i))
+			shown = append(shown, fmt.Sprintf("Warnings that do not fit here: %d.", len(warnings)-i))
 			break
 		}
 		shown = append(shown, sentence(warning))

@@ -6,6 +6,7 @@ import (
 	"embed"
 	"encoding/hex"
 	"errors"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -38,8 +39,8 @@ type Config struct {
 	Provider *oauthapi.Provider
 	// Upload stores the body of a request as a file. Nil disables uploads.
 	Upload func(http.ResponseWriter, *http.Request, pb.DriveClient, *pb.NewUpload) error
-	// Zip sends a folder as one file. Nil disables that.
-	Zip func(w http.ResponseWriter, r *http.Request, api pb.DriveClient, folder string) error
+	// Zip sends a folder, or only some paths below it, as one file. Nil disables that.
+	Zip func(w http.ResponseWriter, r *http.Request, api pb.DriveClient, folder string, only ...string) error
 	// ReadStart returns the first bytes of a file, as a download would. Nil disables previews of text.
 	ReadStart func(ctx context.Context, w http.ResponseWriter, api pb.DriveClient, file *pb.StatFileRequest, limit int64) ([]byte, error)
 	// Sources runs logins through identity providers. Nil disables them.
@@ -65,6 +66,11 @@ type site struct {
 	styleName string
 	// uploadBuffers counts the uploads that hold a file in memory, by user.
 	uploadBuffers *limit.Budget
+	// scriptAddresses has the URL path of each script, by its name in pageScripts.
+	scriptAddresses map[string]string
+	// logins and codeSetups answer a repeated form that has a two-factor code.
+	logins     rememberedAnswers[*pb.Credential]
+	codeSetups rememberedAnswers[codesPage]
 }
 
 // New returns the console's handler.
@@ -78,6 +84,10 @@ func New(config Config) (http.Handler, error) {
 	s.uploadBuffers = limit.NewBudget(maxUploadBuffers, maxUploadBuffersPerUser)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+s.styleName, s.serveStyle)
+	if err := s.handleScripts(mux); err != nil {
+		return nil, err
+	}
+	mux.HandleFunc("GET "+uploadedPath, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	mux.HandleFunc("GET /login", s.showLogin)
 	mux.HandleFunc("POST /login", s.login)
@@ -110,13 +120,17 @@ func New(config Config) (http.Handler, error) {
 		"GET /files/access":         showFileAccess,
 		"GET /files/zip":            downloadZip,
 		"GET /files/download":       download,
+		"GET /files/trash":          showTrash,
+		"POST /files/trash":         withSelection(trashSelection),
+		"POST /files/zip":           withSelection(zipSelection),
+		"POST /files/undo":          undoRemoval,
 		"POST " + uploadPath:        upload,
 		"GET /users/{path...}":      users,
 		"GET /review":               review,
 		"GET /review.csv":           downloadReview,
 		"GET /audit":                audit,
 		"GET /search":               search,
-		"GET /do/{action}":          showForm,
+		"GET /do/{action}":          afterRecentLogin(showForm),
 		"POST /do/{action}":         submitForm,
 		"GET /me/keys":              keys,
 		"GET /cluster":              cluster,
@@ -150,8 +164,8 @@ func New(config Config) (http.Handler, error) {
 	return s.guard(protection.Handler(mux)), nil
 }
 
-// policy is the content security policy. A page may load only the console's own styles and images, may not run scripts,
-// and may not be shown in a frame.
+// policy is the content security policy. A page may load only the console's own styles and images, may not run scripts
+// unless allowScripts adds them, and may not be shown in a frame.
 const policy = "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
 // guard sets security headers and validates the request, for every page.
@@ -282,6 +296,9 @@ func (s *site) page(show func(*visit) error) http.HandlerFunc {
 			err = v.afterTerms(withFilter(show))
 		}
 		if errors.Is(err, fault.Unauthenticated) {
+			if isUpload(r) { // as in formfile.Discard, but within the port's deadline, because nobody is logged in
+				_, _ = io.Copy(io.Discard, r.Body)
+			}
 			s.askForLogin(w, r)
 			return
 		}
@@ -311,6 +328,7 @@ func (v *visit) identify() (err error) {
 // content is what a template is given.
 type content struct {
 	Style, Title string
+	Scripts      []string
 	Centre       branding
 	// At is the current entry of Menu.
 	At   string
@@ -321,6 +339,8 @@ type content struct {
 	Command string
 	// Notice confirms the action that led here.
 	Notice string
+	// Undo takes that action back, or is nil.
+	Undo *undo
 	// Warnings came with that action.
 	Warnings []string
 	// Correction is what that action has done with money, or nil.
@@ -352,7 +372,7 @@ func (v *visit) showWithStatus(status int, name, title, command string, data any
 	}
 	v.site.write(v.w, status, name, content{
 		Title: title, At: partOf(v.URL.Path), Menu: v.menu(), Me: v.Me, Command: command, Data: data, finish: v.finishForms,
-		Notice: notice, Warnings: v.takeWarnings(), Correction: v.takeCorrection(), inLane: v.inLane,
+		Notice: notice, Undo: v.takeUndo(), Warnings: v.takeWarnings(), Correction: v.takeCorrection(), inLane: v.inLane,
 	})
 	return nil
 }
@@ -387,6 +407,7 @@ func (v *visit) goTo(address string) error {
 
 func (s *site) write(w http.ResponseWriter, status int, name string, c content) {
 	c.Style, c.Sample = s.styleName, s.Sample
+	c.Scripts = s.allowScripts(w.Header(), name)
 	c.Centre = brandingOf(s.centre())
 	var page string
 	var err error

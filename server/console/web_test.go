@@ -3,6 +3,7 @@
 package console
 
 import (
+	"bytes"
 	"io/fs"
 	"path"
 	"regexp"
@@ -28,6 +29,7 @@ func TestTemplatesNeedNoScript(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		text = bytes.Replace(text, []byte(`<script defer src="{{.}}"></script>`), nil, 1) // one of pageScripts
 		if found := forbidden.Find(text); found != nil {
 			t.Errorf("%s has %q", name, found)
 		}

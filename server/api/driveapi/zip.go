@@ -35,8 +35,9 @@ func errZipTooLarge() error {
 		maxZipEntries, maxZipNameBytes>>20)
 }
 
-// Zip streams a folder with the permissions of the client's caller.
-func (a *API) Zip(w http.ResponseWriter, r *http.Request, api pb.DriveClient, path string) error {
+// Zip streams a folder with the permissions of the client's caller. With only, the zip has just those files and
+// folders below it, none of which may be inside another.
+func (a *API) Zip(w http.ResponseWriter, r *http.Request, api pb.DriveClient, path string, only ...string) error {
 	folder, err := api.Stat(r.Context(), &pb.StatFileRequest{Path: path})
 	if err != nil {
 		return err
@@ -44,11 +45,22 @@ func (a *API) Zip(w http.ResponseWriter, r *http.Request, api pb.DriveClient, pa
 	if !folder.Folder {
 		return fault.Invalid.New("%s is not a folder", fault.Quote(path))
 	}
-	return a.sendZip(w, r, callerSource{a.stores, api}, folder)
+	var selected []*pb.DriveFile
+	for _, below := range only {
+		file, err := api.Stat(r.Context(), &pb.StatFileRequest{Path: below})
+		if err != nil {
+			return err
+		}
+		if !strings.HasPrefix(file.Path, folder.Path) {
+			return fault.Invalid.New("%s is not in the folder %s", fault.Quote(below), fault.Quote(path))
+		}
+		selected = append(selected, file)
+	}
+	return a.sendZip(w, r, callerSource{a.stores, api}, folder, selected...)
 }
 
-func (a *API) sendZip(w http.ResponseWriter, r *http.Request, source zipSource, folder *pb.DriveFile) error {
-	if folder.Files > maxZipEntries {
+func (a *API) sendZip(w http.ResponseWriter, r *http.Request, source zipSource, folder *pb.DriveFile, selected ...*pb.DriveFile) error {
+	if len(selected) == 0 && folder.Files > maxZipEntries {
 		return errZipTooLarge()
 	}
 	release, ok := a.zips.TryAcquire(limit.Source(r.RemoteAddr))
@@ -57,7 +69,7 @@ func (a *API) sendZip(w http.ResponseWriter, r *http.Request, source zipSource, 
 	}
 	defer release()
 	limit.PageOf(r.Context()).Exempt()
-	z := &zipDownload{api: a, w: w, r: r, source: source, folder: folder, names: make(map[string]bool)}
+	z := &zipDownload{api: a, w: w, r: r, source: source, folder: folder, selected: selected, names: make(map[string]bool)}
 	if err := z.check(); err != nil {
 		return err
 	}
@@ -75,14 +87,44 @@ type zipDownload struct {
 	r      *http.Request
 	source zipSource
 	folder *pb.DriveFile
+	// selected is empty for a zip of the whole folder.
+	selected []*pb.DriveFile
 	// names has the names of all entries, which check collects. Those of folders end in a slash.
 	names map[string]bool
 }
 
-// each visits every file and folder below the zip's folder. No view of the state is open while visit runs.
+// each visits every file and folder of the zip. No view of the state is open while visit runs.
 func (z *zipDownload) each(visit func(*pb.DriveFile) error) error {
-	req := &pb.ListFilesRequest{Path: z.folder.Path, Recursive: true, Limit: command.MaxLines}
 	entries, nameBytes := 0, 0
+	checkAndVisit := func(file *pb.DriveFile) error {
+		name := z.nameOf(file)
+		entries, nameBytes = entries+1, nameBytes+len(name)
+		if entries > maxZipEntries || nameBytes > maxZipNameBytes {
+			return errZipTooLarge()
+		}
+		if onWindows := strings.ReplaceAll(name, `\`, "/"); !fs.ValidPath(strings.TrimSuffix(onWindows, "/")) {
+			return fault.Conflict.New("cannot add %s to a zip: Windows would read its backslashes as path separators", fault.Quote(name))
+		}
+		return visit(file)
+	}
+	if len(z.selected) == 0 {
+		return z.eachBelow(z.folder, checkAndVisit)
+	}
+	for _, file := range z.selected {
+		z.extendDeadline()
+		err := checkAndVisit(file)
+		if err == nil && file.Folder {
+			err = z.eachBelow(file, checkAndVisit)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (z *zipDownload) eachBelow(folder *pb.DriveFile, visit func(*pb.DriveFile) error) error {
+	req := &pb.ListFilesRequest{Path: folder.Path, Recursive: true, Limit: command.MaxLines}
 	for {
 		page, err := z.source.list(z.r.Context(), req)
 		if err != nil {
@@ -90,14 +132,6 @@ func (z *zipDownload) each(visit func(*pb.DriveFile) error) error {
 		}
 		z.extendDeadline()
 		for _, file := range page.Files {
-			name := z.nameOf(file)
-			entries, nameBytes = entries+1, nameBytes+len(name)
-			if entries > maxZipEntries || nameBytes > maxZipNameBytes {
-				return errZipTooLarge()
-			}
-			if onWindows := strings.ReplaceAll(name, `\`, "/"); !fs.ValidPath(strings.TrimSuffix(onWindows, "/")) {
-				return fault.Conflict.New("cannot add %s to a zip: Windows would read its backslashes as path separators", fault.Quote(name))
-			}
 			if err := visit(file); err != nil {
 				return err
 			}

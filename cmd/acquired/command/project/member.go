@@ -59,7 +59,7 @@ The shares and links that the member created stop working. rm names those that y
 	Warning: warnOfEffects,
 	MoreWarnings: func(ctx context.Context, c *client.Client, request, answer proto.Message) []string {
 		req := request.(*pb.RemoveMemberRequest)
-		return person.WarningsAfterRemoval(ctx, c, req.Principal, req.Project, answer.(*pb.RemoveMemberResponse).Effects)
+		return person.WarningsAfterRemoval(ctx, c, person.AtTerminal, req.Principal, req.Project, answer.(*pb.RemoveMemberResponse).Effects)
 	},
 	Example: "  acquired project member rm /project/physics /user/bo",
 	Hint:    cli.HintList("to see the members: acquired project member list PROJECT"),

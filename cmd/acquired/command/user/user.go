@@ -82,7 +82,7 @@ and links are paused, and their running jobs continue. disable names those that 
 		return person.ManagerWarning(ctx, c.Project, request.(*pb.DisableRequest).Principal)
 	},
 	MoreWarnings: func(ctx context.Context, c *client.Client, request, _ proto.Message) []string {
-		return person.WarningsAfterDisabling(ctx, c, request.(*pb.DisableRequest).Principal)
+		return person.WarningsAfterDisabling(ctx, c, person.AtTerminal, request.(*pb.DisableRequest).Principal)
 	},
 	Hint: cli.HintRevoke,
 }, {

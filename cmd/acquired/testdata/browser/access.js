@@ -79,7 +79,7 @@ await withPage({ baseURL: origin }, async (page) => {
 
   await openRaw('Move to the trash');
   await user.submit('Move to the trash');
-  await user.follow('Restore raw');
+  await user.follow('Trash', 'Restore raw');
   await user.submit('Restore', { 'Restore as': '/drive/climate/results/old' });
   await user.sees('as /drive/climate/results/old');
   assert.deepEqual(user.problems, []);

@@ -141,7 +141,7 @@ const member = {
     await user.sees('This folder is empty');
     await user.follow('results');
     await user.inspect('folder');
-    await user.follow(`Restore ${name}`);
+    await user.follow('Trash', `Restore ${name}`);
     await user.submit('Restore');
     await user.follow(name);
     assert.ok(await user.download('Download') === first);

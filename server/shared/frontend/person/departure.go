@@ -23,47 +23,57 @@ const (
 	// searchTimeout limits how long the search for warnings can delay the response to a change.
 	searchTimeout = 10 * time.Second
 	searchPage    = 1000
-	// noBacker is the reason why a share is inactive once its creator has lost access.
-	noBacker = "no backer has the permissions"
+)
+
+// NoBacker is the reason why a share is inactive once its creator has lost access.
+const NoBacker = "no backer has the permissions"
+
+// Reader says where warnings are read. At a terminal, they have the ids of shares, and suggest commands.
+type Reader int
+
+// The readers of warnings.
+const (
+	AtTerminal Reader = iota
+	InBrowser
 )
 
 // WarningsAfterRemoval returns warnings about the grants, shares, links and running jobs that continue or stop now
 // that a principal has left a project. It also searches the subprojects that the principal left according to
 // effects. The warnings name only items that the caller can list, and a last warning reports it if the search
 // failed.
-func WarningsAfterRemoval(ctx context.Context, conn grpc.ClientConnInterface, principal, project string, effects *pb.MembershipEffects) []string {
+func WarningsAfterRemoval(ctx context.Context, conn grpc.ClientConnInterface, reader Reader, principal, project string, effects *pb.MembershipEffects) []string {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	d := departure{conn: conn, principal: principal}
+	d := departure{conn: conn, reader: reader, principal: principal}
 	d.findGrants(ctx)
 	for _, left := range append([]string{project}, effects.GetLeftSubprojects()...) {
 		d.findShares(ctx, left)
 		d.findSlurmJobs(ctx, left)
 		d.findJobs(ctx, &pb.JobsRequest{Project: left, State: "running"})
 	}
-	d.warn(d.grants, "grants to the user remain on %s; to list them: acquired permission list --to "+principal)
-	d.warn(d.received, "shares with the user remain: %s; to delete one: acquired drive unshare ID")
+	d.warn(d.grants, "grants to the user remain on %s"+d.toListGrants())
+	d.warn(d.received, "shares with the user remain: %s"+d.advise("to delete one", "acquired drive unshare ID", "choose Stop sharing under Who has access"))
 	d.warnOfOwnShares()
-	d.warn(d.jobs, "the user's running jobs continue: %s; to stop one: acquired job cancel ID")
+	d.warn(d.jobs, "the user's running jobs continue: %s"+d.toStopJob())
 	return d.finish()
 }
 
 // WarningsAfterDisabling is WarningsAfterRemoval for a principal that has been disabled. It looks for shares and
 // links in all drives, because a share is usually with somebody outside the drive's project.
-func WarningsAfterDisabling(ctx context.Context, conn grpc.ClientConnInterface, principal string) []string {
+func WarningsAfterDisabling(ctx context.Context, conn grpc.ClientConnInterface, reader Reader, principal string) []string {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	d := departure{conn: conn, principal: principal}
+	d := departure{conn: conn, reader: reader, principal: principal}
 	me, err := pb.NewIdentityClient(conn).Whoami(ctx, &pb.WhoamiRequest{})
 	d.noteFailure(err)
 	d.findGrants(ctx)
 	d.findSlurmJobs(ctx, "")
 	d.findJobsInAllQueues(ctx, "running")
 	d.findShares(ctx, "") // last, because it makes a call for each drive, and could use up the time
-	d.warn(d.grants, "grants to the user are paused until the user is enabled, on %s; to list them: acquired permission list --to "+principal)
+	d.warn(d.grants, "grants to the user are paused until the user is enabled, on %s"+d.toListGrants())
 	d.warn(d.received, "shares with the user are paused until the user is enabled: %s")
 	d.warnOfOwnShares()
-	d.warn(d.jobs, "the user's running jobs continue, but cannot store results: %s; to stop one: acquired job cancel ID")
+	d.warn(d.jobs, "the user's running jobs continue, but cannot store results: %s"+d.toStopJob())
 	warnings := d.finish()
 	if !me.GetOperator() { // whether or not anything is hidden
 		warnings = append(warnings, "if the user has shares, links or running jobs that you cannot see, the shares and links stop, and the jobs continue")
@@ -95,6 +105,7 @@ func WarningsOfRevoking(ctx context.Context, conn grpc.ClientConnInterface, prin
 // as the caller, and so reveals nothing that the caller could not list anyway.
 type departure struct {
 	conn      grpc.ClientConnInterface
+	reader    Reader
 	principal string
 
 	// grants are the paths with a grant that names the principal.
@@ -149,27 +160,30 @@ func (d *departure) findSharesInDrive(ctx context.Context, drive string) {
 			isBacker := slices.Contains(share.Backers, d.principal)
 			isRecipient := slices.Contains(share.With, d.principal)
 			switch {
-			case isBacker && share.Inactive == noBacker:
-				d.stopped = append(d.stopped, nameShare(share, drive))
+			case isBacker && share.Inactive == NoBacker:
+				d.stopped = append(d.stopped, d.nameShare(share, drive))
 			case share.Inactive != "":
 			case isRecipient:
-				d.received = append(d.received, nameShare(share, drive))
+				d.received = append(d.received, d.nameShare(share, drive))
 			case isBacker:
-				d.working = append(d.working, nameShare(share, drive))
+				d.working = append(d.working, d.nameShare(share, drive))
 			}
 		}
 	}
 }
 
-func nameShare(share *pb.DriveShare, drive string) string {
+func (d *departure) nameShare(share *pb.DriveShare, drive string) string {
 	kind := "share"
 	if share.Link {
 		kind = "link"
 	}
-	if share.Name == "" { // the caller may not Read the drive
-		return fmt.Sprintf("%s %s (in %s)", kind, share.Id, drive)
+	if d.reader == AtTerminal {
+		kind += " " + share.Id
 	}
-	return fmt.Sprintf("%s %s (%s)", kind, share.Id, share.Path)
+	if share.Name == "" { // the caller may not Read the drive
+		return fmt.Sprintf("%s (in %s)", kind, drive)
+	}
+	return fmt.Sprintf("%s (%s)", kind, share.Path)
 }
 
 func (d *departure) findJobsInAllQueues(ctx context.Context, state string) {
@@ -217,8 +231,28 @@ func (d *departure) warn(names []string, format string) {
 }
 
 func (d *departure) warnOfOwnShares() {
-	d.warn(d.stopped, "the user's shares and links stop working: %s; to keep one: acquired drive adopt ID")
+	d.warn(d.stopped, "the user's shares and links stop working: %s"+d.advise("to keep one", "acquired drive adopt ID", "choose Share again under Who has access"))
+	if d.reader == InBrowser {
+		d.warn(d.working, "these shares and links of the user do not depend on the lost permissions, and keep working: %s")
+		return
+	}
 	d.warn(d.working, "these shares and links of the user still have a backer, and keep working: %s")
+}
+
+// advise returns the end of a warning, with the command or the button for a purpose.
+func (d *departure) advise(purpose, command, button string) string {
+	if d.reader == InBrowser {
+		return "; " + purpose + ", " + button
+	}
+	return "; " + purpose + ": " + command
+}
+
+func (d *departure) toListGrants() string {
+	return d.advise("to list them", "acquired permission list --to "+d.principal, "open the user's page")
+}
+
+func (d *departure) toStopJob() string {
+	return d.advise("to stop one", "acquired job cancel ID", "choose Cancel job on its page")
 }
 
 // finish adds the last warnings, which are the same after every kind of departure, and returns all.
