@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
+	"acquired/fsm/core/readahead"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -154,6 +155,7 @@ func purgedItems(tx *command.Tx, oldest int64) (items []command.FeedItem) {
 // FeedReader reads the items of FeedItems.
 func FeedReader(v *command.ReadView, under path.Path) command.FeedReader {
 	names, cache := acl.NamesFor(v, &v.Caller, v.Time), newPageCache()
+	cachedJobs, cachedOrders := readahead.New(v, jobs, (*record).key), readahead.New(v, orders, (*order).key)
 	return func(item *command.FeedItem) *pb.FeedChange {
 		if item.Action == jobPurged {
 			if !sawPurged(v, names, cache, item, under) {
@@ -161,16 +163,16 @@ func FeedReader(v *command.ReadView, under path.Path) command.FeedReader {
 			}
 			return &pb.FeedChange{Key: item.ID.String(), Action: "purged"}
 		}
-		j := jobs.Ref(v, item.ID)
+		j := cachedJobs.Ref(item.ID)
 		if j == nil {
 			return nil // its purge follows
 		}
-		o := mustOrder(v, item.ID)
-		access := accessTo(v, &v.Caller, v.Time, j, &o, cache)
+		o := cachedOrders.Ref(item.ID)
+		access := accessTo(v, &v.Caller, v.Time, j, o, cache)
 		if access == (jobAccess{}) {
 			return nil
 		}
-		shown := describeInList(v, names, j, &o, access, cache)
+		shown := describeInList(v, names, j, o, access, cache)
 		if !coversAny(under, shown.Queue, shown.Project, shown.Payer) {
 			return nil
 		}

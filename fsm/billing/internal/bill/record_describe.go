@@ -30,10 +30,18 @@ func (r *Record) SentByCaller(v *command.ReadView) bool {
 
 // Describe returns the record as the API shows it.
 func (r *Record) Describe(v kv.Reader, s *Series, names *acl.Names) *pb.CountedUsage {
-	planName := strings.TrimSuffix(s.Plan, priceplan.UnchargedSuffix)
-	version := priceplan.VersionByID(v, priceplan.ID{Resource: s.Resource, Name: planName, Version: r.Version})
+	return r.DescribeWith(priceplan.VersionByID(v, r.VersionID(s)), names.In(r.Source), s, names)
+}
+
+// VersionID returns the id of the plan's version with which the record was counted.
+func (r *Record) VersionID(s *Series) priceplan.ID {
+	return priceplan.ID{Resource: s.Resource, Name: strings.TrimSuffix(s.Plan, priceplan.UnchargedSuffix), Version: r.Version}
+}
+
+// DescribeWith is Describe for a caller that already has the plan's version, and the redacted source.
+func (r *Record) DescribeWith(version *priceplan.Version, source string, s *Series, names *acl.Names) *pb.CountedUsage {
 	shown := &pb.CountedUsage{
-		Source: names.In(r.Source), Id: r.ID, Project: string(s.ProjectPath),
+		Source: source, Id: r.ID, Project: string(s.ProjectPath),
 		Resource: names.Of(s.ResourcePath), Plan: s.Plan, Version: version.VersionNumber(),
 		Instance: s.Instance, Space: s.Space, Consumer: s.Consumer, Region: r.Region,
 		StartUnixNanos: r.Start, EndUnixNanos: r.Key.End,

@@ -122,7 +122,7 @@ func (viewer *recordViewer) sawDeleted(item *command.FeedItem, under path.Path) 
 	if !viewer.isUnder(s, under) {
 		return false
 	}
-	if s.IsReadable(viewer.history, s.PlanKey()) {
+	if viewer.mayRead(s) {
 		return true
 	}
 	v := viewer.v
@@ -152,7 +152,7 @@ func ErasedFeedReader(v *command.ReadView, under path.Path) command.FeedReader {
 	viewer := newRecordViewer(v)
 	return func(item *command.FeedItem) *pb.FeedChange {
 		s := viewer.seriesOf(bill.SeriesID(item.Access))
-		if !viewer.isUnder(s, under) || !s.IsReadable(viewer.history, s.PlanKey()) {
+		if !viewer.isUnder(s, under) || !viewer.mayRead(s) {
 			return nil
 		}
 		scope := &pb.CountedUsage{Project: string(s.ProjectPath), Resource: viewer.names.Of(s.ResourcePath)}

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/acl/past"
 	"acquired/fsm/billing/internal/bill"
 	"acquired/fsm/billing/internal/meter"
+	"acquired/fsm/billing/internal/priceplan"
 	"acquired/fsm/billing/internal/schema"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
@@ -89,13 +90,21 @@ type recordViewer struct {
 	names   *acl.Names
 	keys    *meter.KeyNames
 	history *acl.History
-	series  map[bill.SeriesID]*bill.Series
+
+	// The rest caches what many records have in common. isReadable is by the NodeID of the project and of the resource.
+	series     map[bill.SeriesID]*bill.Series
+	versions   map[priceplan.ID]*priceplan.Version
+	sources    map[string]string
+	isReadable map[[2]uint64]bool
 }
 
 func newRecordViewer(v *command.ReadView) *recordViewer {
 	return &recordViewer{
 		v: v, names: acl.NamesFor(v, &v.Caller, v.Time), keys: meter.KeyNamesFor(v), history: acl.HistoryFor(v),
-		series: make(map[bill.SeriesID]*bill.Series),
+		series:     make(map[bill.SeriesID]*bill.Series),
+		versions:   make(map[priceplan.ID]*priceplan.Version),
+		sources:    make(map[string]string),
+		isReadable: make(map[[2]uint64]bool),
 	}
 }
 
@@ -109,15 +118,44 @@ func (viewer *recordViewer) seriesOf(id bill.SeriesID) *bill.Series {
 	return &s
 }
 
+func (viewer *recordViewer) versionOf(id priceplan.ID) *priceplan.Version {
+	version := viewer.versions[id]
+	if version == nil {
+		version = priceplan.VersionByID(viewer.v, id)
+		viewer.versions[id] = version
+	}
+	return version
+}
+
+func (viewer *recordViewer) redactedSource(source string) string {
+	shown, isKnown := viewer.sources[source]
+	if !isKnown {
+		shown = viewer.names.In(source)
+		viewer.sources[source] = shown
+	}
+	return shown
+}
+
+// mayRead reports whether the caller may Read the project or the resource of a series.
+func (viewer *recordViewer) mayRead(s *bill.Series) bool {
+	key := [2]uint64{s.Project, s.Resource}
+	isReadable, isKnown := viewer.isReadable[key]
+	if !isKnown {
+		isReadable = s.IsReadable(viewer.history, s.PlanKey())
+		viewer.isReadable[key] = isReadable
+	}
+	return isReadable
+}
+
 // show returns a record of a series, or nil if it is hidden. A record is visible to callers who may read its project or
 // resource, and to the caller who sent or imported it.
 func (viewer *recordViewer) show(r *bill.Record, s *bill.Series) *pb.CountedUsage {
 	v := viewer.v
 	importName, isCallersImport := meter.ImportOf(v, r)
-	if !s.IsReadable(viewer.history, s.PlanKey()) && !r.SentByCaller(v) && !isCallersImport {
+	if !viewer.mayRead(s) && !r.SentByCaller(v) && !isCallersImport {
 		return nil
 	}
-	shown := r.Describe(v, s, viewer.names)
+	shown := r.DescribeWith(viewer.versionOf(r.VersionID(s)), viewer.redactedSource(r.Source), s, viewer.names)
 	shown.Key = r.Key.ID.String()
 	shown.ImportName = importName
 	shown.AccessKey = viewer.keys.OfRecord(r, s)
