@@ -14,6 +14,7 @@ import (
 	"acquired/fsm"
 	"acquired/fsm/audit"
 	"acquired/fsm/core/command"
+	"acquired/fsm/feed"
 	"acquired/fsm/tree"
 	"acquired/jepsen/estate"
 )
@@ -85,8 +86,8 @@ func unusedDomains(before, after map[string]float64) (unused []string) {
 	for i, domain := range fsm.Domains {
 		commands := domain.Commands.Commands
 		switch {
-		case domain.Schema == &tree.Schema || domain.Schema == &audit.Schema:
-			// They have no commands, and every change of permissions writes to both.
+		case domain.Schema == &tree.Schema || domain.Schema == &audit.Schema || domain.Schema == &feed.Schema:
+			// They have no commands, and every change of permissions writes to all three.
 		case len(commands) == 0 && domain.Expire != nil && after["cluster.resume"] > 0:
 			// The pause after a restore, whose command belongs to the domain system.
 		case len(commands) == 0:

@@ -21,6 +21,7 @@ import (
 	"acquired/fsm/core/userlimit"
 	"acquired/fsm/drive"
 	"acquired/fsm/erasure"
+	"acquired/fsm/feed"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/history"
 	"acquired/fsm/identity"
@@ -157,6 +158,7 @@ var uses = []struct {
 	{&acl.Schema, "", (*centre).setUnixName},
 	{&grants.Schema, "grants and denials", (*centre).changePermissions},
 	{&history.Schema, "", (*centre).grantRole},
+	{&feed.Schema, "", (*centre).grantRole},
 	{&identity.Schema, "logins to applications", (*centre).logIn},
 	{&audit.Schema, "audit lines", (*centre).beRefused},
 	{&people.Schema, "terms of use", (*centre).acceptTerms},

@@ -512,6 +512,8 @@ func aclAccess() map[string]access {
 		pb.Acl_Describe_FullMethodName: {request: fixed(&pb.DescribeRequest{Path: data}), operation: "View", path: data},
 		pb.Acl_Export_FullMethodName:   {request: fixed(&pb.ExportRequest{Path: data}), operation: "View", path: data},
 		pb.Acl_Watch_FullMethodName:    {request: fixed(&pb.WatchRequest{})},
+		pb.Feed_Changes_FullMethodName: {request: fixed(&pb.FeedChangesRequest{Under: data}), operation: "View", path: data},
+		pb.Feed_Follow_FullMethodName:  {request: fixed(&pb.FeedChangesRequest{Under: data}), operation: "View", path: data},
 	}
 }
 

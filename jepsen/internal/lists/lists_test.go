@@ -50,11 +50,11 @@ func TestEveryListEnds(t *testing.T) {
 	}
 }
 
-// pagedMethods returns the calls whose request has a cursor, in a fixed order.
+// pagedMethods returns the calls with one response whose request has a cursor, in a fixed order.
 func pagedMethods() (paged []protoreflect.MethodDescriptor) {
 	for _, service := range api.Services() {
 		for i := range service.Methods().Len() {
-			if method := service.Methods().Get(i); method.Input().Fields().ByName("cursor") != nil {
+			if method := service.Methods().Get(i); method.Input().Fields().ByName("cursor") != nil && !method.IsStreamingServer() {
 				paged = append(paged, method)
 			}
 		}

@@ -72,6 +72,7 @@ def fill_ledger() -> None:
         call("ledger/op", steps=[{"transfer": dict(payment, id=name)}, {"hold": dict(payment, id="h-" + name)}, {"write_cheque": cheque}])
         call("allocation/grant", project=LAB, amount="100", source=BANK, renews="none", end_unix_nanos=NOW + 10**16)
     in_twos("ledger/accounts", "ledger/journal", "ledger/holds", "ledger/documents", under="/account/few")
+    in_twos("feed/changes", cursor="oldest", kinds=["journal"], under="/account/few")
     in_twos("ledger/statement", path="/account/few/bank")
     in_twos("ledger/audit", account="/account/few/bank")
     in_twos("allocation/list", project=LAB)
