@@ -299,7 +299,9 @@ func writeMethods(b *strings.Builder, method protoreflect.MethodDescriptor) {
 	}
 	if list := pagedField(method); list != nil {
 		item, _ := pythonType(list, "m.")
-		fields = slices.DeleteFunc(fields, func(f protoreflect.FieldDescriptor) bool { return f.Name() == "cursor" })
+		if method.Parent().Name() != "Feed" { // without a cursor, the feed starts at its end
+			fields = slices.DeleteFunc(fields, func(f protoreflect.FieldDescriptor) bool { return f.Name() == "cursor" })
+		}
 		write("iter_"+name, fmt.Sprintf("Yields the %s of all pages of %s().", list.Name(), pythonName(name)), "t.Iterator["+item+"]",
 			fmt.Sprintf("_pages(%s, %q", item, list.Name()), false, fields)
 	}

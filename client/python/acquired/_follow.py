@@ -1,4 +1,4 @@
-"""Following a read: its answer now, and again whenever it changes."""
+"""Following a read: its answer now, and again whenever it changes. Also following the feed of changes."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import json
 import time
 from typing import Callable, Generator, Iterator, Mapping, NoReturn, TypeVar
 
+from . import types
 from ._messages import STREAM_SILENCE, Service, decode, encode_request, stream_messages
 from ._reads import READS
 from ._transport import READ_PATIENCE, Fault, Transport, is_worth_waiting, retry_delay
@@ -44,10 +45,15 @@ def follow(read: Callable[..., T], *args: object, **request: object) -> Generato
     return answers
 
 
-def _answers(transport: Transport, response: type[T], call: str, body: bytes, timeout: float | None) -> Generator[T, None, None]:
+def _never_going_back(transport: Transport) -> Transport:
     if transport.read == "any":  # at that level, the next node could go back in time
         transport = transport.with_authorization(transport.authorization)
         transport.read = "seen"
+    return transport
+
+
+def _answers(transport: Transport, response: type[T], call: str, body: bytes, timeout: float | None) -> Generator[T, None, None]:
+    transport = _never_going_back(transport)
     last = None
     while True:
         try:
@@ -68,3 +74,25 @@ def _one_stream(transport: Transport, call: str, body: bytes, timeout: float | N
         for message in stream_messages(lines, call):
             transport.observe(int(message["index"]))  # so that the next node does not go back in time
             yield message["response"]
+
+
+def follow_changes(transport: Transport, request: Mapping[str, object], timeout: float | None) -> Generator[types.FeedChangesResponse, None, None]:
+    """Implements Client.follow_changes."""
+    transport = _never_going_back(transport)
+    request, has_page = dict(request), False
+    headers = {"Content-Type": "application/json"}
+    while True:
+        body = json.dumps(encode_request(request)).encode()
+        try:
+            with transport.open("POST", "/v1/feed/follow", body, headers, timeout, silence=STREAM_SILENCE, patience=READ_PATIENCE) as lines:
+                for message in stream_messages(lines, "feed/follow"):
+                    page = decode(types.FeedChangesResponse, message)
+                    request["cursor"], has_page = page.cursor, True
+                    if page.changes:
+                        transport.observe(page.changes[-1].index)  # a read that the change prompts must include it
+                    yield page
+        except Fault as fault:
+            if not has_page or not is_worth_waiting(fault):
+                raise
+            time.sleep(retry_delay(fault))
+        time.sleep(_RECONNECT_PAUSE)

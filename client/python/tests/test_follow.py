@@ -8,7 +8,7 @@ import socket
 import subprocess
 import unittest
 from decimal import Decimal
-from typing import Generator
+from typing import Generator, Iterator
 
 import acquired
 from acquired import types
@@ -70,6 +70,24 @@ class FollowTest(unittest.TestCase):
                 next(nobody.follow(nobody.ledger.balance, path=self.account, timeout=0.2))
         self.assertEqual(raised.exception.kind, "unavailable")
 
+    def test_the_feed_is_paged_and_followed(self) -> None:
+        start = self.cluster.feed.changes().cursor
+        self.pay("1.25")
+        earlier = self.cluster.feed.iter_changes(cursor=start, under=self.account, limit=1)
+        self.assertEqual([change.action for change in earlier], ["added"])
+        amounts = self.follow_amounts(start)
+        self.assertEqual(next(amounts), Decimal("1.25"))
+        self.pay("2.00")
+        self.assertEqual(next(amounts), 2)
+        with self.assertRaises(acquired.Fault) as raised:
+            next(self.cluster.follow_changes(cursor="0"))
+        self.assertEqual((raised.exception.kind, raised.exception.details["reason"]), ("conflict", "upgraded"))
+
+    def follow_amounts(self, cursor: str) -> Iterator[Decimal]:
+        pages = self.cluster.follow_changes(cursor=cursor, kinds=["journal"], under=self.account)
+        self.addCleanup(pages.close)
+        return (change.journal.amount for page in pages for change in page.changes if change.journal)
+
     def behind_a_hung_node(self) -> acquired.Client:
         """Returns a client whose first node accepts connections, and never answers."""
         hung = socket.create_server(("127.0.0.1", 0))
@@ -91,11 +109,14 @@ class FollowTest(unittest.TestCase):
     def test_z_it_resumes_on_another_node_without_a_repeat(self) -> None:
         """Runs last, because the first node stays down."""
         balances = self.follow_balance()
+        amounts = self.follow_amounts(self.cluster.feed.changes().cursor)
+        self.pay("1.00")
+        self.assertEqual((next(balances).balance, next(amounts)), (1, 1))
         with open("node1.pid") as pid:
             os.kill(int(pid.read()), signal.SIGKILL)
         # The payment waits for a new leader, so the follower usually reconnects to an unchanged balance.
         with subprocess.Popen(["acquired", "ledger", "transfer", "/account/bank", self.account, "3.00", "--timeout", "120s"]):
-            self.assertEqual(next(balances).balance, 3)
+            self.assertEqual((next(balances).balance, next(amounts)), (4, 3))
 
 
 if __name__ == "__main__":
