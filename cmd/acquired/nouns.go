@@ -15,6 +15,7 @@ import (
 	"acquired/cmd/acquired/command/audit"
 	"acquired/cmd/acquired/command/bench"
 	"acquired/cmd/acquired/command/budget"
+	"acquired/cmd/acquired/command/changes"
 	"acquired/cmd/acquired/command/claim"
 	"acquired/cmd/acquired/command/cluster"
 	"acquired/cmd/acquired/command/drive"
@@ -57,6 +58,7 @@ func nounBuilders() map[string]builder {
 		"audit":      audit.Command,
 		"bench":      bench.Command,
 		"budget":     budget.Command,
+		"changes":    changes.Command,
 		"claim":      claim.Command,
 		"cluster":    cluster.Command,
 		"context":    cli.ContextCommand,

@@ -15,7 +15,7 @@ func groupByAudience(root *cobra.Command) {
 		{"For administrators of people and access:", "acl identity permission role user user-limit"},
 		{"For administrators of resources and spending:", "budget notify price queue quota resource"},
 		{"For auditors and accountants:", "account audit invoice ledger"},
-		{"For operators and service providers:", "agent bench claim cluster service worker"},
+		{"For operators and service providers:", "agent bench changes claim cluster service worker"},
 	} {
 		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
 		nouns := strings.Fields(group.nouns)

@@ -72,27 +72,42 @@ func HistoryCommand(g *cli.Globals) *cobra.Command {
 
 func keepCommand(g *cli.Globals) *cobra.Command {
 	cmd := cli.Verb{
-		Method:  pb.History_SetRetention_FullMethodName,
-		Use:     "keep --days N",
-		Flags:   map[string]string{"days": "how many days to keep"},
-		Short:   "Set for how many days the history of permissions is kept",
-		Long:    "keep requires Admin on /. History that is older than the retention is deleted at once, and for good.",
-		Says:    "The history of permissions is kept for {days} days",
-		Example: "  acquired acl history keep --days 2555",
+		Method: pb.History_SetRetention_FullMethodName,
+		Use:    "keep",
+		Flags: map[string]string{
+			"days":      "how many days to keep the history of permissions",
+			"feed-days": `how many days to keep the feed that "acquired changes" reads`,
+		},
+		Short:    "Set for how many days the history of permissions, or the feed of changes, is kept",
+		Long:     "keep requires Admin on /. History that is older than the retention is deleted at once, and for good.",
+		Says:     "The history of permissions is kept for {days} days",
+		SaysWith: map[string]string{"feed_days": "The feed of changes is kept for {feed_days} days[, and the history of permissions for {days} days]"},
+		Example:  "  acquired acl history keep --days 2555\n  acquired acl history keep --feed-days 30",
 	}.Command(g)
+	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error {
+		if !cmd.Flags().Changed("days") && !cmd.Flags().Changed("feed-days") {
+			return cli.Usage("give --days, --feed-days or both")
+		}
+		return nil
+	})
 	return cli.AskFirst(cmd, func([]string) bool {
 		days, _ := cmd.Flags().GetUint32("days")
-		return shortensRetention(cmd.Context(), g, days)
+		feedDays, _ := cmd.Flags().GetUint32("feed-days")
+		return shortensRetention(cmd.Context(), g, days, feedDays)
 	})
 }
 
-// shortensRetention reports whether the history is known to be kept for longer than days.
-func shortensRetention(ctx context.Context, g *cli.Globals, days uint32) bool {
+// shortensRetention reports whether the history or the feed is known to be kept for longer than its new retention, which
+// is 0 if it stays.
+func shortensRetention(ctx context.Context, g *cli.Globals, days, feedDays uint32) bool {
 	c, err := g.Connect(ctx)
 	if err != nil {
 		return false
 	}
 	defer c.Close()
 	status, err := c.History.Status(ctx, &pb.HistoryStatusRequest{})
-	return err == nil && days < status.RetentionDays
+	if err != nil {
+		return false
+	}
+	return days != 0 && days < status.RetentionDays || feedDays != 0 && feedDays < status.FeedRetentionDays
 }
