@@ -117,10 +117,24 @@ func (h *head) startOf(v *command.ReadView, cursor string, readsSettings bool) (
 	case start.isBefore(endOf(h.pruned)):
 		days := history.FeedRetention(v) / calendar.Day
 		return start, startAgain(api.FeedTooOld, "later changes have expired, and the retention in days is "+strconv.FormatInt(days, 10))
-	case start.isBefore(endOf(archived)):
+	case start.isBefore(endOf(archived)) && hasSettingsUntil(v, start, archived):
 		return start, startAgain(api.FeedArchived, "later lines of the audit log were archived")
 	}
 	return start, nil
+}
+
+// hasSettingsUntil reports whether a setting was changed after a position, in a log entry up to index.
+func hasSettingsUntil(v *command.ReadView, after position, index uint64) bool {
+	next := newScan(v, &indexedSource{id: settingSource, rows: settingRows}, after)
+	return next != nil && next.position().index <= index
+}
+
+// OldestCursor returns the cursor that "oldest" stands for now. Unlike that word, it is refused once changes after it
+// are missing. The cluster must have the feed.
+func OldestCursor(v *command.ReadView, kinds []string) string {
+	h := heads.Ref(v, theHead)
+	start, _ := h.startOf(v, api.FeedOldest, slices.Contains(kinds, api.FeedSetting))
+	return h.formatCursor(start)
 }
 
 func (h *head) parseIndexOrCursor(v *command.ReadView, cursor string) (position, error) {

@@ -234,6 +234,7 @@ func TestArchiveRefusesOnlyReadersOfSettings(t *testing.T) {
 	c := newCentre(t)
 	start := c.now()
 	c.Leaf("/user/archived")
+	afterSettings := c.now()
 	c.pay("physics")
 	caughtUp := c.now()
 	lines := mustAsk(c, c.Operator, ledger.ExportAudit, &pb.ExportAuditRequest{UntilUnixNanos: math.MaxInt64}).Lines
@@ -242,6 +243,7 @@ func TestArchiveRefusesOnlyReadersOfSettings(t *testing.T) {
 	c.Leaf("/user/kept")
 	c.wantRefusal(from(start), "archived")
 	c.wantActions(c.Operator, from(start, "journal"), "journal added")
+	c.wantActions(c.Operator, from(afterSettings), "journal added", "setting add")
 	c.wantActions(c.Operator, from(caughtUp), "setting add")
 	c.wantActions(c.Operator, from("oldest"), "setting add")
 }

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/claim"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
+	"acquired/fsm/feed"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
@@ -88,6 +89,30 @@ func TestBrokeredJobMovesOn(t *testing.T) {
 	c.Clause("/queue/z", command.Submit, "/role/workers")
 	if got := c.show(c.submit(c.paul, brokered("5.00"))).Queue; got != "/queue/y" {
 		t.Errorf("the job went to %s, to which its submitter may not submit", got)
+	}
+}
+
+func TestTheFeedReportsThatABrokeredJobHasLeft(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t)
+	c.Upgrade()
+	c.provider("y", "high/high/high", "3.00")
+	z := c.provider("z", "moderate/low/low", "1.00")
+	id := c.submit(c.paul, brokered("3.00"))
+	read := func(cursor, under string) *pb.FeedChangesResponse {
+		page, err := fsmtest.Ask(c.Operator, feed.Changes, &pb.FeedChangesRequest{Cursor: cursor, Kinds: []string{"job"}, Under: under})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return page
+	}
+	start := read("now", "").Cursor
+	z.refuse(id)
+	if got := read(start, "/queue/z").Changes; len(got) != 1 || got[0].Key != id || got[0].Action != "left" || got[0].Job != nil {
+		t.Errorf("under the first queue: got %v, want that job %s has left", got, id)
+	}
+	if got := read(start, "/queue/y").Changes; len(got) == 0 || got[len(got)-1].Job.GetQueue() != "/queue/y" {
+		t.Errorf("under the second queue: got %v, want the job", got)
 	}
 }
 

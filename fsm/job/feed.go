@@ -45,18 +45,26 @@ func FeedItems(tx *command.Tx, oldest int64) (items []command.FeedItem) {
 		j := jobs.Ref(tx, after.id)
 		changedArrays[after.id] = jobChange{before: j, after: j, arrayBefore: before, arrayAfter: after}
 	}
-	hasPurged := false
+	former := formerRows{tx: tx}
 	for before, after := range jobs.ChangedSince(tx.Tx, 0) {
 		if after == nil {
-			hasPurged = hasPurged || before.ended >= oldest
+			// A reader that has not reached the job's end can no longer get it, and would take the job for unfinished.
+			if before.ended >= oldest {
+				items = append(items, command.FeedItem{ID: before.id, Action: jobPurged, Access: former.accessTo(before)})
+			}
 			continue
 		}
 		change := changedArrays[after.id]
 		delete(changedArrays, after.id)
 		change.before, change.after = before, after
-		if change.arrayAfter != nil || !differsOnlyInTimer(before, after) {
-			items = append(items, change.item(tx))
+		if change.arrayAfter == nil && differsOnlyInTimer(before, after) {
+			continue
 		}
+		item := change.item(tx)
+		if mayLoseReaders(before, after) {
+			item.Access = former.accessTo(before)
+		}
+		items = append(items, item)
 	}
 	// A task changes its array's counts, and so its state, without writing the array's record.
 	for _, after := range arrays.ChangedSince(tx.Tx, 0) {
@@ -71,9 +79,6 @@ func FeedItems(tx *command.Tx, oldest int64) (items []command.FeedItem) {
 		if before != nil && after != nil {
 			items = append(items, command.FeedItem{ID: after.id, Action: jobChanged})
 		}
-	}
-	if hasPurged {
-		items = append(items, purgedItems(tx, oldest)...)
 	}
 	// The sort is stable, so the item that is kept of a job is the one that knows its state.
 	slices.SortStableFunc(items, func(a, b command.FeedItem) int {
@@ -104,8 +109,8 @@ func (c *jobChange) item(r kv.Reader) command.FeedItem {
 	return command.FeedItem{ID: c.after.id, Action: jobReached + uint8(reached), Number: int64(c.after.outcome)}
 }
 
-// purgedAccess decides who may know of a job that was deleted. It has what accessTo needs, apart from names of people.
-type purgedAccess struct {
+// formerAccess decides who may know of a job that was deleted or has moved. It has what accessTo needs, apart from names of people.
+type formerAccess struct {
 	submitter                  uint64 // a NodeID
 	queue, project, orderPayer path.Path
 	projectNodeID              uint64
@@ -115,57 +120,66 @@ type purgedAccess struct {
 	payer, payee               path.Path
 }
 
-func (a *purgedAccess) fields(f kv.Fields) kv.Fields {
+func (a *formerAccess) fields(f kv.Fields) kv.Fields {
 	f = f.Uint(&a.submitter, &a.projectNodeID).Path(&a.queue, &a.project, &a.orderPayer, &a.payer, &a.payee)
 	return f.Text(&a.limitedKey).Bool(&a.usesData).With(a.reservation.Fields)
 }
 
-// purgedItems returns the deleted jobs whose end is still in the feed, because their queue keeps them for less time. A
-// reader that has not reached that end can no longer get it, and would otherwise take the job for unfinished.
-func purgedItems(tx *command.Tx, oldest int64) (items []command.FeedItem) {
-	deletedOrders := make(map[command.ID]*order)
-	for before, after := range orders.ChangedSince(tx.Tx, 0) {
-		if after == nil {
-			deletedOrders[before.id] = before
+// mayLoseReaders reports whether a job has left a queue or a reservation, through which others could see it.
+func mayLoseReaders(before, after *record) bool {
+	if before == nil {
+		return false
+	}
+	return before.queue != after.queue || before.reservation != command.ID{} && before.reservation != after.reservation
+}
+
+// formerRows finds orders and reservations as they were before the current log entry.
+type formerRows struct {
+	tx *command.Tx
+	// The maps have the rows that the entry has written. They are filled at the first use.
+	orders       map[command.ID]*order
+	reservations map[command.ID]*reservation
+}
+
+func (f *formerRows) load() {
+	f.orders, f.reservations = make(map[command.ID]*order), make(map[command.ID]*reservation)
+	for before := range orders.ChangedSince(f.tx.Tx, 0) {
+		if before != nil {
+			f.orders[before.id] = before
 		}
 	}
-	deletedReservations := make(map[command.ID]*reservation)
-	for before, after := range reservations.ChangedSince(tx.Tx, 0) {
-		if after == nil {
-			deletedReservations[before.id] = before
+	for before := range reservations.ChangedSince(f.tx.Tx, 0) {
+		if before != nil {
+			f.reservations[before.id] = before
 		}
 	}
-	for j, after := range jobs.ChangedSince(tx.Tx, 0) {
-		if after != nil || j.ended < oldest {
-			continue
-		}
-		o := deletedOrders[j.id]
-		access := purgedAccess{
-			submitter: o.submitter.subject.NodeID, queue: o.queue, project: o.project, projectNodeID: o.projectNodeID,
-			orderPayer: o.payer, limitedKey: o.limitedKey, usesData: len(o.uses) > 0,
-		}
-		if rsv := cmp.Or(deletedReservations[j.reservation], reservations.Ref(tx, j.reservation)); rsv != nil {
-			access.reservation, access.payer, access.payee = rsv.id, rsv.payer, rsv.payee
-		}
-		items = append(items, command.FeedItem{ID: j.id, Action: jobPurged, Access: kv.Append(nil, access.fields)})
+}
+
+// accessTo returns the encoded formerAccess of a job as it was before the entry.
+func (f *formerRows) accessTo(j *record) []byte {
+	if f.orders == nil {
+		f.load()
 	}
-	return items
+	o := cmp.Or(f.orders[j.id], orders.Ref(f.tx, j.id))
+	access := formerAccess{
+		submitter: o.submitter.subject.NodeID, queue: o.queue, project: o.project, projectNodeID: o.projectNodeID,
+		orderPayer: o.payer, limitedKey: o.limitedKey, usesData: len(o.uses) > 0,
+	}
+	if rsv := cmp.Or(f.reservations[j.reservation], reservations.Ref(f.tx, j.reservation)); rsv != nil {
+		access.reservation, access.payer, access.payee = rsv.id, rsv.payer, rsv.payee
+	}
+	return kv.Append(nil, access.fields)
 }
 
 // FeedReader reads the items of FeedItems.
 func FeedReader(v *command.ReadView, under path.Path) command.FeedReader {
 	names, cache := acl.NamesFor(v, &v.Caller, v.Time), newPageCache()
 	cachedJobs, cachedOrders := readahead.New(v, jobs, (*record).key), readahead.New(v, orders, (*order).key)
-	return func(item *command.FeedItem) *pb.FeedChange {
-		if item.Action == jobPurged {
-			if !sawPurged(v, names, cache, item, under) {
-				return nil
-			}
-			return &pb.FeedChange{Key: item.ID.String(), Action: "purged"}
-		}
+	// describe returns nil if the job is gone, hidden or not in the subtree.
+	describe := func(item *command.FeedItem) *pb.FeedChange {
 		j := cachedJobs.Ref(item.ID)
 		if j == nil {
-			return nil // its purge follows
+			return nil
 		}
 		o := cachedOrders.Ref(item.ID)
 		access := accessTo(v, &v.Caller, v.Time, j, o, cache)
@@ -182,6 +196,19 @@ func FeedReader(v *command.ReadView, under path.Path) command.FeedReader {
 		}
 		return &pb.FeedChange{Key: shown.Id, Action: action, Job: shown}
 	}
+	return func(item *command.FeedItem) *pb.FeedChange {
+		action := "purged"
+		if item.Action != jobPurged {
+			if change := describe(item); change != nil {
+				return change
+			}
+			action = "left"
+		}
+		if len(item.Access) == 0 || !couldSee(v, names, cache, item, under) {
+			return nil
+		}
+		return &pb.FeedChange{Key: item.ID.String(), Action: action}
+	}
 }
 
 // coversAny reports whether a subtree has one of the paths, which are redacted or empty.
@@ -189,9 +216,9 @@ func coversAny(under path.Path, shown ...string) bool {
 	return under == path.Root || slices.ContainsFunc(shown, func(p string) bool { return under.Covers(path.Path(p)) })
 }
 
-// sawPurged reports whether the caller could see a deleted job, if it still existed. It follows accessTo.
-func sawPurged(v *command.ReadView, names *acl.Names, cache *pageCache, item *command.FeedItem, under path.Path) bool {
-	a, err := kv.Decode(item.Access, (*purgedAccess).fields)
+// couldSee reports whether the caller could see a job, if it were still as before the item. It follows accessTo.
+func couldSee(v *command.ReadView, names *acl.Names, cache *pageCache, item *command.FeedItem, under path.Path) bool {
+	a, err := kv.Decode(item.Access, (*formerAccess).fields)
 	if err != nil {
 		panic("job: a damaged item of the feed: " + err.Error())
 	}

@@ -112,6 +112,19 @@ func TestWebhookGetsEachChangeInOrder(t *testing.T) {
 	})
 }
 
+func TestWebhookFromTheOldestChangeNoticesARestore(t *testing.T) {
+	in := newPageInbox(t)
+	testFollowing(t, servertest.Options{Nodes: 1}, func(t *testing.T, s *followSite) {
+		s.payOne("/account/a")
+		in.setDown(true)
+		s.putJournalWebhook(in, "oldest")
+		succeeds(t)(restore(t.Context(), s.Operator(), "node1", save(t, s.Operator(), "node1")))
+		in.setDown(false)
+		s.payOne("/account/a")
+		in.want(t)
+	})
+}
+
 func TestWebhookStopsAtARestore(t *testing.T) {
 	in := newPageInbox(t)
 	testFollowing(t, servertest.Options{Nodes: 1}, func(t *testing.T, s *followSite) {

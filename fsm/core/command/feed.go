@@ -11,7 +11,7 @@ type FeedItem struct {
 	ID     ID
 	Number int64
 	Action uint8
-	// Access decides who may see the item once its record is gone. It is empty for most items.
+	// Access decides who may see the item once its record is gone or has moved. It is empty for most items.
 	Access []byte
 }
 

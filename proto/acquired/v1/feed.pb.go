@@ -171,7 +171,7 @@ type FeedChange struct {
 	// For a setting: "add", "change", "rename" or "remove".
 	// For a journal entry: "added", or "changed" if its description was erased.
 	// For usage: "counted", "changed", "voided" or "removed".
-	// For a job: the state or the outcome that it reached, "changed" or "purged".
+	// For a job: the state or the outcome that it reached, "changed", "left" or "purged".
 	// For an erasure: "person", or "consumer" if a name in usage records was replaced.
 	Action string `protobuf:"bytes,5,opt,name=action,proto3" json:"action,omitempty"`
 	// At most one of the following is set. None is set if the usage record or job no longer exists.

@@ -14,19 +14,27 @@ import (
 	"acquired/fsm/notify"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
+	protoapi "acquired/proto/api"
 	"acquired/server/rpc"
 )
 
 // changesType is the type of a message with a page of the feed.
 const changesType = "changes"
 
-// checkFeedRequest has the feed validate the kinds and the cursor of a webhook.
-func (a *api) checkFeedRequest(ctx context.Context, req *pb.PutWebhookRequest) error {
+// resolveFeedRequest has the feed validate the kinds and the cursor of a webhook. It replaces "oldest", which would
+// move on while the webhook is down.
+func (a *api) resolveFeedRequest(ctx context.Context, req *pb.PutWebhookRequest) error {
 	if len(req.Changes) == 0 {
 		return nil
 	}
 	_, err := rpc.Read(ctx, a.server, feed.Changes, &pb.FeedChangesRequest{Kinds: req.Changes, Cursor: req.Cursor, Limit: 1})
-	return err
+	if err != nil || req.Cursor != protoapi.FeedOldest {
+		return err
+	}
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	req.Cursor = feed.OldestCursor(v, req.Changes)
+	return nil
 }
 
 // readPage reads as an operator, because only operators can create a webhook.

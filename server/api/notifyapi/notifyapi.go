@@ -101,7 +101,7 @@ func (a *api) PutWebhook(ctx context.Context, req *pb.PutWebhookRequest) (*pb.Pu
 	if err := checkWebhook(req); err != nil {
 		return nil, err
 	}
-	if err := a.checkFeedRequest(ctx, req); err != nil {
+	if err := a.resolveFeedRequest(ctx, req); err != nil {
 		return nil, err
 	}
 	if err := a.keyring.EnsureSeed(); err != nil {
