@@ -34,6 +34,7 @@ import (
 	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
 	"acquired/cmd/acquired/command/service"
+	"acquired/cmd/acquired/command/settings"
 	"acquired/cmd/acquired/command/slurm"
 	"acquired/cmd/acquired/command/usage"
 	"acquired/cmd/acquired/command/user"
@@ -54,6 +55,7 @@ func nounBuilders() map[string]builder {
 		"acl":        acl.Command,
 		"agent":      agentNoun,
 		"allocation": allocation.Command,
+		"apply":      settings.ApplyCommand,
 		"audit":      audit.Command,
 		"bench":      bench.Command,
 		"budget":     budget.Command,
@@ -61,6 +63,7 @@ func nounBuilders() map[string]builder {
 		"cluster":    cluster.Command,
 		"context":    cli.ContextCommand,
 		"drive":      driveNoun,
+		"export":     settings.ExportCommand,
 		"identity":   identity.IdentityCommand,
 		"invoice":    invoice.Command,
 		"job":        job.Command,

@@ -14,6 +14,9 @@ import (
 // hiddenSegment is the last segment of a redacted path, as in "/user/~hidden".
 const hiddenSegment = "~hidden"
 
+// IsStandIn reports whether a name in a response is the placeholder for a hidden path.
+func IsStandIn(name string) bool { return strings.HasSuffix(name, "/"+hiddenSegment) }
+
 // Names redacts the paths that the reader of a response may not View. Queries use it when they show
 // other people's accounts, names or texts. It caches its decisions, so use it for one response only.
 type Names struct {

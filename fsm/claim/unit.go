@@ -140,6 +140,12 @@ func parseSpans(texts []string) (kind unitKind, all []span, err error) {
 	return kind, mergeSpans(all), nil
 }
 
+// NormalRanges returns the ranges of a pool as Resources would show them: sorted and merged.
+func NormalRanges(texts []string) ([]string, error) {
+	kind, all, err := parseSpans(texts)
+	return kind.formatAll(all), err
+}
+
 func compareSpans(a, b span) int { return a.first.compare(b.first) }
 
 // mergeSpans sorts ranges in place, and merges adjacent ones. They must not overlap.

@@ -65,7 +65,7 @@ type methodInfo struct {
 var readOnlyTokenCalls = []string{
 	pb.Batch_Read_FullMethodName, pb.Acl_CheckStream_FullMethodName, pb.Acl_Watch_FullMethodName,
 	pb.Job_Wait_FullMethodName, pb.Drive_Sign_FullMethodName, pb.Bucket_Objects_FullMethodName, pb.Usage_SlurmJobs_FullMethodName,
-	pb.Live_Follow_FullMethodName,
+	pb.Live_Follow_FullMethodName, pb.Config_Export_FullMethodName, pb.Config_Plan_FullMethodName,
 }
 
 // batchMethods lists the methods that carry independent calls. A transaction is one call, with one outcome.

@@ -36,6 +36,8 @@ READS = {
     "cluster/debug",
     "cluster/callers",
     "cluster/preview-root-key",
+    "config/export",
+    "config/plan",
     "drive/drives",
     "drive/describe",
     "drive/verify",

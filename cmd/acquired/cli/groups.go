@@ -13,7 +13,7 @@ func groupByAudience(root *cobra.Command) {
 		{"For everyone:", "context login logout whoami"},
 		{"For researchers and project managers:", "allocation drive job project request slurm usage"},
 		{"For administrators of people and access:", "acl identity permission role user user-limit"},
-		{"For administrators of resources and spending:", "budget notify price queue quota resource"},
+		{"For administrators of resources and spending:", "apply budget export notify price queue quota resource"},
 		{"For auditors and accountants:", "account audit invoice ledger"},
 		{"For operators and service providers:", "agent bench claim cluster service worker"},
 	} {

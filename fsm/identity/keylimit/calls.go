@@ -32,6 +32,9 @@ var calls = map[string]fitness{
 	"acl.what_can":        keepsToPaths,
 	"history.record_read": reads,
 
+	"config.export": reads,
+	"config.plan":   reads,
+
 	"identity.authenticate": reads | keepsToPaths,
 	"identity.inspect":      reads | keepsToPaths,
 	"identity.whoami":       keepsToPaths,

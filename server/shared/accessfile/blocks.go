@@ -19,12 +19,12 @@ const maxValues = 2_500_000
 
 // fitsInOneTree reports whether a YAML text is small enough to be parsed at once. The library has no limit of its own,
 // so this counts the characters that can introduce a value or a comment.
-func fitsInOneTree(text []byte) bool {
+func (p *parser) fitsInOneTree(text []byte) bool {
 	marks := 0
 	for _, mark := range []byte("-:?,[{#") {
 		marks += bytes.Count(text, []byte{mark})
 	}
-	return marks <= maxValues
+	return marks <= p.maxValues
 }
 
 // notInBlocks is the error for a file that cannot be parsed in blocks, but may be valid as a whole.
@@ -99,8 +99,8 @@ func firstLine(text []byte) []byte {
 
 // parseBlock parses one block. Its first line is an added "nodes:", which does not count in line numbers.
 func (p *parser) parseBlock(text []byte) error {
-	if !fitsInOneTree(text) {
-		return fault.Invalid.New("%s:%d: a node here or shortly below is too large: the limit is about %d keys and values", p.name, p.lineOffset+1, maxValues)
+	if !p.fitsInOneTree(text) {
+		return fault.Invalid.New("%s:%d: a node here or shortly below is too large: the limit is about %d keys and values", p.name, p.lineOffset+1, p.maxValues)
 	}
 	p.lineOffset--
 	defer func() { p.lineOffset++ }()

@@ -127,8 +127,8 @@ func (r *jsonReader) value(depth int) (*yaml.Node, error) {
 		return nil, err
 	}
 	r.values++
-	if r.values > maxValues {
-		return nil, r.errorf("the node is too large: the limit is %d keys and values", maxValues)
+	if r.values > r.maxValues {
+		return nil, r.errorf("the node is too large: the limit is %d keys and values", r.maxValues)
 	}
 	n := &yaml.Node{Kind: yaml.ScalarNode, Line: r.line}
 	switch token := token.(type) {

@@ -22,25 +22,50 @@ func Parse(data []byte, name string) (Universe, error) {
 	if len(data) > MaxSize {
 		return Universe{}, fault.Invalid.New("%s is too large: it has %d bytes, and the limit is %d", name, len(data), MaxSize)
 	}
-	p := &parser{name: name}
-	if bytes.HasPrefix(bytes.TrimLeft(data, " \t\r\n"), []byte("{")) {
-		if err := p.readJSON(data); err != nil {
-			return Universe{}, err
-		}
-		return p.universe()
-	}
-	err := p.readBlocks(data)
-	if cause, ok := errors.AsType[notInBlocks](err); ok {
-		if !fitsInOneTree(data) {
-			return Universe{}, fault.Invalid.New(`%v; a file this large must be valid YAML in the layout of "acl dump", or JSON`, cause)
-		}
-		p = &parser{name: name} // start again
-		err = p.readWhole(data)
-	}
+	p, err := readFile(data, func() *parser { return &parser{name: name, maxValues: maxValues} })
 	if err != nil {
 		return Universe{}, err
 	}
 	return p.universe()
+}
+
+// Entry is a path of a file with its settings, as YAML. Add LineOffset to their line numbers.
+type Entry struct {
+	Key, Body  *yaml.Node
+	LineOffset int
+}
+
+// ReadEntries reads a file that has the layout of an access file, but other settings. It holds about valueLimit keys
+// and values in memory at most, so convert must not keep the YAML. convert may see an entry twice.
+func ReadEntries[T any](data []byte, name string, valueLimit int, convert func(Entry) (T, error)) (all []T, err error) {
+	collect := func(entry Entry) error {
+		converted, err := convert(entry)
+		all = append(all, converted)
+		return err
+	}
+	_, err = readFile(data, func() *parser {
+		all = nil
+		return &parser{name: name, maxValues: valueLimit, visit: collect}
+	})
+	return all, err
+}
+
+// readFile returns the parser that has read a file. It needs a second one if the file cannot be read in blocks.
+func readFile(data []byte, newParser func() *parser) (*parser, error) {
+	p := newParser()
+	if bytes.HasPrefix(bytes.TrimLeft(data, " \t\r\n"), []byte("{")) {
+		return p, p.readJSON(data)
+	}
+	err := p.readBlocks(data)
+	cause, ok := errors.AsType[notInBlocks](err)
+	if !ok {
+		return p, err
+	}
+	if !p.fitsInOneTree(data) {
+		return nil, fault.Invalid.New(`%v; a file this large must be valid YAML in the layout of "acl dump", or JSON`, cause)
+	}
+	p = newParser()
+	return p, p.readWhole(data)
 }
 
 func (p *parser) readWhole(data []byte) error {
@@ -54,6 +79,10 @@ func (p *parser) readWhole(data []byte) error {
 // parser reads one file, and keeps the nodes in their order.
 type parser struct {
 	name string
+	// maxValues limits the size of one syntax tree.
+	maxValues int
+	// visit, unless it is nil, gets each entry in place of the parser.
+	visit func(Entry) error
 	// lineOffset is the number of lines before the current block.
 	lineOffset int
 	nodes      []Node

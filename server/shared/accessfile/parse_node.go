@@ -66,6 +66,9 @@ func (p *parser) entries(n *yaml.Node) error {
 
 // entry parses one path with its settings, and adds the node to the result. It rejects a duplicate path.
 func (p *parser) entry(key, body *yaml.Node) error {
+	if p.visit != nil {
+		return p.visit(Entry{Key: key, Body: body, LineOffset: p.lineOffset})
+	}
 	if len(p.nodes) == MaxNodes {
 		return p.errorf(key, "too many nodes: the limit is %d per file; split it, and load the parts with --merge", MaxNodes)
 	}

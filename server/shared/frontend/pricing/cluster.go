@@ -24,6 +24,20 @@ type Cluster struct {
 
 type planName struct{ resource, name string }
 
+// NewPlan is [Cluster.Open] for a caller that already knows whether a queue uses the plan, and whether its resource
+// has ServiceTag.
+func NewPlan(plan *pb.UsagePlan, isQueued, isService bool) *Plan {
+	switch {
+	case IsTier(plan.Resource) && plan.Name == DrivePlan:
+		return &Plan{UsagePlan: plan, known: drives}
+	case isQueued:
+		return &Plan{UsagePlan: plan, known: queueJobs}
+	case isService:
+		return &Plan{UsagePlan: plan, known: ownService}
+	}
+	return &Plan{UsagePlan: plan}
+}
+
 // Open wraps a plan for editing or checking, and records the plan's source of usage if the cluster reveals it. The plan
 // need not be stored yet.
 func (c *Cluster) Open(ctx context.Context, plan *pb.UsagePlan) (*Plan, error) {
