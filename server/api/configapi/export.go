@@ -16,6 +16,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/shared/configfile"
+	"acquired/server/shared/frontend/pricing"
 )
 
 const maxExportedPaths = 100
@@ -290,6 +291,7 @@ func (s *state) exportResource(n *configfile.Node) (err error) {
 
 // exportVersions returns the version of a plan that applies tomorrow, and the later ones.
 func exportVersions(resource path.Path, all versions, tomorrow int64) (plans []*configfile.Plan, err error) {
+	var previous *pb.UsagePlan
 	for _, version := range all {
 		if version != all.at(max(version.FromUnixNanos, tomorrow)) {
 			continue
@@ -304,28 +306,40 @@ func exportVersions(resource path.Path, all versions, tomorrow int64) (plans []*
 		}
 		for _, metric := range version.Metrics {
 			described := describeMetric(metric)
-			if len(plans) > 0 {
-				stateEmptyParts(described)
+			if before := pricing.FindMetric(previous, metric.Name); before != nil {
+				stateWhatIsGone(described, describeMetric(before))
 			}
 			plan.Metrics = append(plan.Metrics, described)
 		}
-		plans = append(plans, plan)
+		plans, previous = append(plans, plan), version
 	}
 	return plans, nil
 }
 
-// stateEmptyParts keeps a metric from inheriting anything from the version before it.
-func stateEmptyParts(m *configfile.Metric) {
-	m.Terms = append([]*configfile.Term{}, m.Terms...)
-	m.Tiers = append([]*configfile.Tier{}, m.Tiers...)
-	m.Subprojects = new(isTrue(m.Subprojects))
-	if m.RoundUp == nil {
+// stateWhatIsGone writes the empty values of a metric that it would otherwise inherit from the version before it.
+func stateWhatIsGone(m, before *configfile.Metric) {
+	if m.Unit == nil && before.Unit != nil {
+		m.Unit = new("")
+	}
+	if m.PerMultiplier == "" && before.PerMultiplier != "" {
+		m.PerMultiplier = "1"
+	}
+	if m.Terms == nil && before.Terms != nil {
+		m.Terms = []*configfile.Term{}
+	}
+	if m.Tiers == nil && before.Tiers != nil {
+		m.Tiers = []*configfile.Tier{}
+	}
+	if m.Subprojects == nil && before.Subprojects != nil {
+		m.Subprojects = new(false)
+	}
+	if m.RoundUp == nil && before.RoundUp != nil {
 		m.RoundUp = map[string]string{}
 	}
-	if m.Prices == nil {
+	if m.Prices == nil && before.Prices != nil {
 		m.Prices = map[string]string{}
 	}
-	if m.ClassPrices == nil {
+	if m.ClassPrices == nil && before.ClassPrices != nil {
 		m.ClassPrices = map[string]map[string]string{}
 	}
 }

@@ -23,17 +23,17 @@ import (
 
 // mergeMetrics sets the stated values in the metrics of a plan, which are copies of those in have.
 func (n *nodePlan) mergeMetrics(plan *pricing.Plan, have *pb.UsagePlan, want *configfile.Plan) {
-	isDerived := false
+	hasNewRule, lacksPer := false, false
 	for _, stated := range want.Metrics {
 		m, stored := pricing.FindMetric(plan.UsagePlan, stated.Name), pricing.FindMetric(have, stated.Name)
 		n.mergePrices(m, stated)
 		if !keepsRule(m, stored, stated) {
 			n.fail(stated.Line, fault.In("metric "+m.Name, setRule(plan, m, have, stated)))
-			isDerived = isDerived || stated.Per == ""
+			hasNewRule, lacksPer = true, lacksPer || stated.Per == ""
 		}
 		n.fail(stated.Line, fault.In("metric "+m.Name, mergeTiers(m, stored, stated)))
 	}
-	if !isDerived || n.err != nil {
+	if !hasNewRule || n.err != nil {
 		return
 	}
 	// Package pricing expects a plan within the cluster's limits.
@@ -41,6 +41,16 @@ func (n *nodePlan) mergeMetrics(plan *pricing.Plan, have *pb.UsagePlan, want *co
 		n.fail(want.Line, err)
 		return
 	}
+	if lacksPer {
+		n.derive(plan, have, want)
+	}
+	for _, warning := range plan.Warnings() {
+		n.warn(want.Line, warning)
+	}
+}
+
+// derive sets the per of each metric that has none.
+func (n *nodePlan) derive(plan *pricing.Plan, have *pb.UsagePlan, want *configfile.Plan) {
 	for _, stated := range want.Metrics {
 		if stated.MeasuredIn != "" {
 			m := pricing.FindMetric(plan.UsagePlan, stated.Name)
@@ -51,14 +61,15 @@ func (n *nodePlan) mergeMetrics(plan *pricing.Plan, have *pb.UsagePlan, want *co
 	for _, stated := range want.Metrics {
 		m, stored := pricing.FindMetric(plan.UsagePlan, stated.Name), pricing.FindMetric(have, stated.Name)
 		m.Per = max(m.Per, 1)
-		if stated.Terms == nil && stored != nil && describeTerms(stored) != nil && !hasSameTerms(describeTerms(stored), describeTerms(m)) {
-			n.fail(stated.Line, fault.Invalid.New(`metric %s has terms in the cluster, so a change of how it counts requires "terms"`, m.Name))
+		if stated.Terms == nil && hasTerms(stored) && !hasSameTerms(describeTerms(stored), describeTerms(m)) {
+			n.fail(stated.Line, fault.In("metric "+m.Name, errNeedsTerms))
 		}
 	}
-	for _, warning := range plan.Warnings() {
-		n.warn(want.Line, warning)
-	}
 }
+
+var errNeedsTerms = fault.Invalid.New(`it has terms in the cluster, so a change of how it counts requires "terms"`)
+
+func hasTerms(m *pb.UsageMetric) bool { return m != nil && describeTerms(m) != nil }
 
 // withPlainScales returns a copy of a plan whose validity does not depend on a per that is yet to be derived.
 func withPlainScales(plan *pb.UsagePlan) *pb.UsagePlan {
@@ -90,7 +101,7 @@ func keepsRule(m, stored *pb.UsageMetric, want *configfile.Metric) bool {
 	have := describeMetric(stored)
 	written := &pb.UsageMetric{Name: want.Name, Terms: termsFor(want.Terms), Before: termsFor(want.Before)}
 	isSame := func(have, want string) bool { return want == "" || want == have }
-	return isSame(have.Unit, want.Unit) && isSame(have.Function, want.Function) && isSame(have.Per, want.Per) &&
+	return (want.Unit == nil || *want.Unit == stored.Unit) && isSame(have.Function, want.Function) && isSame(have.Per, want.Per) &&
 		isSame(cmp.Or(have.PerMultiplier, "1"), want.PerMultiplier) && isSame(strconv.FormatBool(stored.Calendar), flagText(want.Calendar)) &&
 		(want.Terms == nil || hasSameTerms(have.Terms, describeTerms(written))) &&
 		(want.Before == nil || hasSameTerms(have.Before, describeProducts(written.Before)))
@@ -102,7 +113,10 @@ func hasPrice(m *pb.UsageMetric) bool {
 
 // setRule sets the stated parts of a metric's rule. Without a per in the file, it leaves Per 0, to be derived.
 func setRule(plan *pricing.Plan, m *pb.UsageMetric, have *pb.UsagePlan, want *configfile.Metric) error {
-	m.Unit, m.Function = cmp.Or(want.Unit, m.Unit), cmp.Or(want.Function, m.Function)
+	m.Function = cmp.Or(want.Function, m.Function)
+	if want.Unit != nil {
+		m.Unit = *want.Unit
+	}
 	switch {
 	case m.Function == "":
 		return fault.Invalid.New(`it does not exist yet, so it requires "function"`)
@@ -110,6 +124,8 @@ func setRule(plan *pricing.Plan, m *pb.UsageMetric, have *pb.UsagePlan, want *co
 		return fault.Invalid.New("give either per or measured_in")
 	case want.Per == "" && want.PerMultiplier != "":
 		return fault.Invalid.New("per_multiplier requires per")
+	case want.Per == "" && want.MeasuredIn == "" && want.Terms == nil && hasTerms(m):
+		return errNeedsTerms
 	}
 	if per := configfile.Number(want.Per); per != m.Per || want.PerMultiplier != "" {
 		m.Per, m.PerMultiplier = per, configfile.Number(want.PerMultiplier)
@@ -236,8 +252,11 @@ func boundFor(m *pb.UsageMetric, want *configfile.Tier) (*pb.UsageTier, error) {
 // describeMetric returns a metric as a file writes it. Two metrics charge the same if their descriptions are equal.
 func describeMetric(m *pb.UsageMetric) *configfile.Metric {
 	described := &configfile.Metric{
-		Name: m.Name, Unit: m.Unit, Function: m.Function, Terms: describeTerms(m), Before: describeProducts(m.Before),
+		Name: m.Name, Function: m.Function, Terms: describeTerms(m), Before: describeProducts(m.Before),
 		Per: configfile.Count(max(m.Per, 1)), Prices: describePrices(m.Prices), Subprojects: onlyIfTrue(&m.Subprojects),
+	}
+	if m.Unit != "" {
+		described.Unit = new(m.Unit)
 	}
 	if m.PerMultiplier > 1 {
 		described.PerMultiplier = configfile.Count(m.PerMultiplier)

@@ -30,7 +30,7 @@ func TestASmallFileIsOneTransaction(t *testing.T) {
 	}
 	c.mustApply(lab, false)
 	c.wantChanges(lab, true)
-	c.wantExport("/", "overdraft: 10.5,", "total: 1.5 TiB", "per: 3600000", "{principal: /user/cy, deputy: true}", "{allow: Submit, to: /project/lab}")
+	c.wantExport("/", "overdraft: 10.5\n", "total: 1.5 TiB", "per: 3600000000\n", "{principal: /user/cy, deputy: true}", "{allow: Submit, to: /project/lab}")
 }
 
 func TestOnlyStatedValuesChange(t *testing.T) {
@@ -102,7 +102,7 @@ func TestAFileStaysTrueWhileTimePasses(t *testing.T) {
     members: [{principal: /user/bo, end: THEN}, /user/cy]
     payers:
       - {resources: [/resource], accounts: [/account/lab], end: THEN}
-      - {resources: [/resource], accounts: [/account/other, /account/lab], shares: [70, 30.0], start: THEN}
+      - {resources: [/resource], accounts: [/account/other, /account/lab], shares: [70, 30.0], most: 400, start: THEN}
     grants: [{allow: [Read, Write], to: /role/staff, end: THEN}]
   /user/bo:
     roles: [{role: /role/staff, end: THEN}]
@@ -170,7 +170,11 @@ func TestUnitsAreConvertedAsByPricePut(t *testing.T) {
 	c.wantChanges(file, true)
 	c.wantExport("/resource/space", fmt.Sprint("per: ", 1024*30*86400*1000), "calendar: true", "up_to: 512 GiB", "per: 3600,")
 	c.wantRefusal(node("/resource/space", "prices: [{name: basic, metrics: [{name: size, unit: GiB-month}]}]"), false, fault.Invalid, `requires "tiers"`)
-	c.wantRefusal(node("/resource/space", "prices: [{name: basic, metrics: [{name: fee, unit: call}]}]"), false, fault.Invalid, "metric fee")
+	c.wantRefusal(node("/resource/space", "prices: [{name: basic, metrics: [{name: fee, unit: call}]}]"), false, fault.Invalid, `requires "terms"`)
+	plan, err := c.plan(node("/resource/cores", "prices: [{name: basic, metrics: [{name: core, unit: core-day, per: 3600000000}]}]"), false)
+	if err != nil || !strings.Contains(strings.Join(plan.Warnings, "\n"), "24") {
+		t.Errorf("a new unit with the old per: got %v, %v, want a warning that it charges 24 times as much", plan.GetWarnings(), err)
+	}
 }
 
 func TestMistakesAreRefusedWithTheirLine(t *testing.T) {

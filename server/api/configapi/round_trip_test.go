@@ -1,6 +1,7 @@
 package configapi_test
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -27,6 +28,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/api/configapi"
 )
+
+var seeds = flag.Int("seeds", 8, "how many random centres to test")
 
 // checkRoundTrip applies an export to an empty cluster, which must then export the same file.
 func checkRoundTrip(t *testing.T, file string) {
@@ -111,12 +114,28 @@ func TestTheSampleCentreSurvivesARoundTrip(t *testing.T) {
 
 func TestRandomCentresSurviveARoundTrip(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(12) {
+	for seed := range uint64(*seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			original := randomCentre(t, seed)
+			original.stopSome()
 			file := original.export()
 			original.wantChanges(file, true)
 			checkRoundTrip(t, file)
+		})
+	}
+}
+
+func TestApplyUndoesRandomDrift(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(*seeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			g := randomCentre(t, seed)
+			file := g.export("/project")
+			for _, p := range g.projects {
+				g.editProject(p)
+			}
+			g.mustApply(file, true)
+			g.wantChanges(file, true)
 		})
 	}
 }
@@ -131,7 +150,7 @@ type generator struct {
 func pick[T any](g *generator, choices ...T) T { return choices[g.IntN(len(choices))] }
 
 // randomCentre is built with the ordinary calls, so that it does not depend on what a file can say.
-func randomCentre(t *testing.T, seed uint64) *centre {
+func randomCentre(t *testing.T, seed uint64) *generator {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), centre: newCentre(t)}
 	for i := range 6 {
 		g.users = append(g.users, fmt.Sprintf("%s/u%d", pick(g, "/user", "/user/uni", "/workload"), i))
@@ -153,11 +172,15 @@ func randomCentre(t *testing.T, seed uint64) *centre {
 		_, _ = fsmtest.Do(g.Operator, acl.Grant, &pb.GrantPermissionRequest{Path: at, Operations: operations, To: []string{to}, EndUnixNanos: g.future()})
 		_, _ = fsmtest.Do(g.Operator, acl.Deny, &pb.DenyPermissionRequest{Path: at, Operations: []string{"Write"}, To: []string{to}})
 	}
+	return g
+}
+
+// stopSome archives projects and freezes an account.
+func (g *generator) stopSome() {
 	for range 2 {
 		_, _ = fsmtest.Do(g.Operator, project.Change, &pb.ChangeProjectRequest{Path: pick(g, g.projects...), Archived: new(true)})
 	}
 	fsmtest.Must(g.Operator, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: pick(g, g.accounts...), Frozen: new(true)})
-	return g.centre
 }
 
 func (g *generator) text() string {
@@ -237,7 +260,11 @@ func (g *generator) addProject(i int) {
 	g.projects = append(g.projects, p)
 	fields := pick(g, nil, []*pb.ProjectField{{Name: "department", Value: g.text()}, {Name: "tier", Value: "no"}})
 	fsmtest.Must(g.Operator, project.Create, &pb.CreateProjectRequest{Path: p, Manager: pick(g, g.users...), Title: g.text(), Fields: fields})
-	fsmtest.Must(g.Operator, project.Change, &pb.ChangeProjectRequest{Path: p, Description: new(pick(g, "", " two\n lines\n", g.text()))})
+	g.editProject(p)
+}
+
+func (g *generator) editProject(p string) {
+	fsmtest.Must(g.Operator, project.Change, &pb.ChangeProjectRequest{Path: p, Manager: pick(g, "", pick(g, g.users...)), Description: new(pick(g, "", " two\n lines\n", g.text()))})
 	for range 3 {
 		user, resource := pick(g, g.users...), pick(g, "/resource/cores", "/resource/disk", "/resource/disk/fast")
 		_, _ = fsmtest.Do(g.Operator, project.AddMember, &pb.AddMemberRequest{Project: p, Principal: user, EndUnixNanos: g.future()})

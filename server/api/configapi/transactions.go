@@ -29,12 +29,12 @@ const (
 )
 
 // Limits of a transaction. Those of steps and bytes follow Batch.Transact. That of differences keeps it within the
-// budget of work of an ordinary caller.
+// budget of work of an ordinary caller, even if each new member already has a hundred roles.
 const (
 	maxSteps            = 100
 	maxStepBytes        = 900 << 10
-	maxChanges          = 1000
-	maxChangesInOneStep = 250
+	maxChanges          = 300
+	maxChangesInOneStep = 100
 )
 
 // Limits of a response.

@@ -159,7 +159,7 @@ type Plan struct {
 type Metric struct {
 	Line          int
 	Name          string                       `key:"name,required,id" is:"name" doc:"Without terms, also the measure that it counts."`
-	Unit          string                       `key:"unit" is:"name" doc:"What one price is for, such as core-hour."`
+	Unit          *string                      `key:"unit" is:"text" doc:"What one price is for, such as core-hour."`
 	Function      string                       `key:"function" is:"function" doc:"Required for a new metric."`
 	Terms         []*Term                      `key:"terms" doc:"A record's quantity is their sum."`
 	Before        []*Term                      `key:"before" doc:"For an interval: the quantity until the record starts."`

@@ -41,7 +41,7 @@ states is managed, and what it omits is left alone. It never removes a node, and
 
 "acquired export" writes such a file. FILE is YAML or JSON, and "-" is standard input.
 
-Up to 100 requests are applied all or nothing. If a larger run fails or is interrupted, run it again.`,
+About 100 changes are applied all or nothing. If a larger run fails or is interrupted, run it again.`,
 		Example:     "  acquired apply lab.yaml --check\n  acquired apply lab.yaml --prune",
 		Args:        cli.Arguments(1, 1, "FILE"),
 		Annotations: help.Everyday(),
