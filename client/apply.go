@@ -8,6 +8,8 @@ import (
 	"math"
 	"strconv"
 
+	"google.golang.org/protobuf/proto"
+
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -24,13 +26,15 @@ type Applied struct {
 }
 
 // Apply makes the cluster match a settings file. It calls Config.Plan, commits the plan's transactions, and repeats
-// that until nothing differs. If somebody else changes a value in between, it plans again.
+// that until nothing differs. If somebody else changes a value in between, or a transaction is too expensive,
+// it plans again.
 //
 // After an error, the result has the changes that are known to be made, and calling Apply again continues from there.
 // A refusal has the file's line in the detail "line". Apply chooses its own request ids and preconditions.
 func (c *Client) Apply(ctx context.Context, req *pb.PlanConfigRequest) (Applied, error) {
 	ctx = WithRead(ctx, Latest)
 	ctx = context.WithValue(ctx, requestIDKey{}, nil) // each transaction needs an id of its own
+	req = proto.CloneOf(req)
 	var applied Applied
 	fewest, idleRounds := uint32(math.MaxUint32), 0
 	for isFirst := true; ; isFirst = false {
@@ -53,6 +57,10 @@ func (c *Client) Apply(ctx context.Context, req *pb.PlanConfigRequest) (Applied,
 		}
 		for _, transaction := range plan.Transactions {
 			err := c.transactPlanned(ctx, req, plan, transaction, false)
+			if canBeDivided(transaction, err) {
+				req.MaxSteps, idleRounds = uint32(len(transaction.Steps)/2), 0
+				break
+			}
 			if fault.IsOutdated(err) {
 				break
 			}
@@ -62,6 +70,12 @@ func (c *Client) Apply(ctx context.Context, req *pb.PlanConfigRequest) (Applied,
 			applied.Changes = append(applied.Changes, transaction.Differences...)
 		}
 	}
+}
+
+// canBeDivided reports whether a transaction has several steps, and was refused for the work that they take.
+func canBeDivided(transaction *pb.ConfigTransaction, err error) bool {
+	refusal, ok := errors.AsType[*fault.Fault](err)
+	return ok && refusal.Kind == fault.Exhausted && refusal.Details["limit"] == "work" && len(transaction.Steps) > 1
 }
 
 // TryPlan makes a dry run of the first transaction of the plan for a request, and returns its refusal, if any.

@@ -17,9 +17,9 @@ _MAX_IDLE_ROUNDS = 3
 def apply(cluster: Client, file: str, prune: bool, name: str) -> list[types.ConfigDifference]:
     changes: list[types.ConfigDifference] = []
     fewest: int | None = None
-    idle_rounds = 0
+    idle_rounds = max_steps = 0
     while True:
-        plan = cluster.config.plan(file=file, prune=prune, name=name)
+        plan = cluster.config.plan(file=file, prune=prune, name=name, max_steps=max_steps)
         if not plan.difference_count:
             return changes
         idle_rounds += 1
@@ -32,6 +32,9 @@ def apply(cluster: Client, file: str, prune: bool, name: str) -> list[types.Conf
             try:
                 guarded.batch.transact(steps=transaction.steps)
             except Fault as refusal:
+                if refusal.kind == "exhausted" and refusal.details.get("limit") == "work" and len(transaction.steps) > 1:
+                    max_steps, idle_rounds = len(transaction.steps) // 2, 0
+                    break
                 if refusal.is_outdated:
                     break
                 if "step" not in refusal.details:

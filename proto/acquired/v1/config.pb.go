@@ -119,7 +119,9 @@ type PlanConfigRequest struct {
 	// Also removes the entries that the file's lists lack, such as members and grants. It never removes a node.
 	Prune bool `protobuf:"varint,2,opt,name=prune,proto3" json:"prune,omitempty"`
 	// What errors call the file, in at most 256 bytes. The default is "file".
-	Name          string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// The most steps in a transaction; 0 is 100, the maximum. Lower it if a transaction is refused as too expensive.
+	MaxSteps      uint32 `protobuf:"varint,4,opt,name=max_steps,json=maxSteps,proto3" json:"max_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -173,6 +175,13 @@ func (x *PlanConfigRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *PlanConfigRequest) GetMaxSteps() uint32 {
+	if x != nil {
+		return x.MaxSteps
+	}
+	return 0
 }
 
 type PlanConfigResponse struct {
@@ -416,11 +425,12 @@ const file_acquired_v1_config_proto_rawDesc = "" +
 	"\x13ExportConfigRequest\x12\x14\n" +
 	"\x05under\x18\x01 \x03(\tR\x05under\"*\n" +
 	"\x14ExportConfigResponse\x12\x12\n" +
-	"\x04file\x18\x01 \x01(\tR\x04file\"Q\n" +
+	"\x04file\x18\x01 \x01(\tR\x04file\"n\n" +
 	"\x11PlanConfigRequest\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\tR\x04file\x12\x14\n" +
 	"\x05prune\x18\x02 \x01(\bR\x05prune\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\tR\x04name\"\xf6\x01\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x1b\n" +
+	"\tmax_steps\x18\x04 \x01(\rR\bmaxSteps\"\xf6\x01\n" +
 	"\x12PlanConfigResponse\x12?\n" +
 	"\vdifferences\x18\x01 \x03(\v2\x1d.acquired.v1.ConfigDifferenceR\vdifferences\x12)\n" +
 	"\x10difference_count\x18\x02 \x01(\rR\x0fdifferenceCount\x12\x14\n" +

@@ -30,8 +30,8 @@ const (
 // Config compares the cluster with a settings file, and writes such files. A settings file declares projects,
 // members, accounts, payers, caps, quotas, resources, prices, queues and grants: see docs/reference/settings-file.md.
 //
-// Both calls require Read or Admin on a node for its settings, and Admin or Audit for its grants and caps. They fail
-// as "denied" instead of leaving out a setting.
+// Both calls require View on each node, Read for payers and quotas, Read or Admin for an account, and Admin or Audit for
+// grants and caps. They fail as "denied" instead of leaving out a setting.
 type ConfigClient interface {
 	// Export returns a settings file with the nodes that the caller may View, all at one moment. It has no pages, and
 	// fails as "exhausted" beyond 12 MiB. Requires View on the paths.
@@ -80,8 +80,8 @@ func (c *configClient) Plan(ctx context.Context, in *PlanConfigRequest, opts ...
 // Config compares the cluster with a settings file, and writes such files. A settings file declares projects,
 // members, accounts, payers, caps, quotas, resources, prices, queues and grants: see docs/reference/settings-file.md.
 //
-// Both calls require Read or Admin on a node for its settings, and Admin or Audit for its grants and caps. They fail
-// as "denied" instead of leaving out a setting.
+// Both calls require View on each node, Read for payers and quotas, Read or Admin for an account, and Admin or Audit for
+// grants and caps. They fail as "denied" instead of leaving out a setting.
 type ConfigServer interface {
 	// Export returns a settings file with the nodes that the caller may View, all at one moment. It has no pages, and
 	// fails as "exhausted" beyond 12 MiB. Requires View on the paths.

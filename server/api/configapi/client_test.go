@@ -5,6 +5,7 @@ package configapi_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,9 +18,8 @@ import (
 	"acquired/server/servertest"
 )
 
-// dialIntercepted returns an operator's client that calls around in place of each transaction. send sends it.
-func dialIntercepted(cluster *servertest.Cluster, around func(send func() error) error) *client.Client {
-	config := cluster.Config()
+// dialIntercepted returns a client that calls around in place of each transaction. send sends it.
+func dialIntercepted(cluster *servertest.Cluster, config client.Config, around func(send func() error) error) *client.Client {
 	intercept := func(ctx context.Context, method string, req, res any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 		send := func() error { return invoke(ctx, method, req, res, conn, options...) }
 		if method != pb.Batch_Transact_FullMethodName {
@@ -49,6 +49,24 @@ func exportOf(t *testing.T, c *client.Client) string {
 	return exported.File
 }
 
+// largeFile needs several transactions in most phases.
+func largeFile(projects, members int) string {
+	var file strings.Builder
+	file.WriteString("nodes:\n  /account:\n    assets: {USD: {scale: 2}}\n  /resource/cores:\n")
+	for i := range members {
+		fmt.Fprintf(&file, "  /user/u%d:\n", i)
+	}
+	for i := range projects {
+		fmt.Fprintf(&file, "  /account/p%d:\n    account: {asset: USD}\n    grants: [{allow: [Read, Spend], to: [/project/p%[1]d, /user/admin]}]\n", i)
+		fmt.Fprintf(&file, "  /project/p%d:\n    project: {manager: /user/u0}\n    quotas: {/resource/cores: {total: 8}}\n", i)
+		fmt.Fprintf(&file, "    payers: [{resources: [/resource], accounts: [/account/p%d], most: 5}]\n    members:\n", i)
+		for j := range members {
+			fmt.Fprintf(&file, "      - /user/u%d\n", j)
+		}
+	}
+	return file.String()
+}
+
 func TestApplyContinuesAfterBeingKilledAtEachTransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := servertest.Start(t, servertest.Options{Nodes: 1})
@@ -56,7 +74,7 @@ func TestApplyContinuesAfterBeingKilledAtEachTransaction(t *testing.T) {
 		file := largeFile(105, 2)
 		var kill context.CancelFunc
 		transactions := 0
-		c := dialIntercepted(cluster, func(send func() error) error {
+		c := dialIntercepted(cluster, cluster.Config(), func(send func() error) error {
 			transactions++
 			if err := send(); err != nil {
 				t.Errorf("transaction %d: %v", transactions, err)
@@ -91,7 +109,7 @@ func TestAnEditBesideApplyIsNotLost(t *testing.T) {
 		rival := cluster.Operator()
 		applyFile(t, rival, lab)
 		var edit func()
-		c := dialIntercepted(cluster, func(send func() error) error {
+		c := dialIntercepted(cluster, cluster.Config(), func(send func() error) error {
 			edit()
 			return send()
 		})
@@ -144,6 +162,30 @@ func TestARefusedStepNamesItsLineAndChangesNothing(t *testing.T) {
 		}
 		if after := exportOf(t, c); after != before {
 			t.Errorf("the export has become\n%s", after)
+		}
+	})
+}
+
+// Adding a member costs more work with each role that she has.
+func TestAnExpensiveTransactionIsDivided(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := servertest.Start(t, servertest.Options{Nodes: 1})
+		cluster.Principal("/user/admin", "/role/cloudadmin")
+		cluster.Clause("/", "View")
+		for _, top := range []string{"/account", "/project", "/resource", "/user"} {
+			applyFile(t, cluster.Operator(), node(top, "grants: [{allow: [Read, Write, Admin], to: /user/admin}]"))
+		}
+		refusals := 0
+		admin := dialIntercepted(cluster, cluster.Bearer(cluster.Credential("/user/admin").Token), func(send func() error) error {
+			err := send()
+			if err != nil {
+				refusals++
+			}
+			return err
+		})
+		applyFile(t, admin, largeFile(80, 12))
+		if refusals == 0 {
+			t.Error("no transaction was too expensive")
 		}
 	})
 }

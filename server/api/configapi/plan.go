@@ -27,6 +27,9 @@ func mayPlan(r kv.Reader, req *pb.PlanConfigRequest) ([]command.Need, error) {
 	if len(req.Name) > maxNameBytes {
 		return nil, fault.Invalid.New("the file's name is too long: it has %d bytes, and the limit is %d", len(req.Name), maxNameBytes)
 	}
+	if req.MaxSteps > maxSteps {
+		return nil, fault.Invalid.New("max_steps is %d, but the limit is %d", req.MaxSteps, maxSteps)
+	}
 	return command.Public(r, req)
 }
 
@@ -76,7 +79,7 @@ func plan(v *command.ReadView, req *pb.PlanConfigRequest) (*pb.PlanConfigRespons
 	}
 	res := &pb.PlanConfigResponse{Index: v.Index, Warnings: p.warnings}
 	res.Differences, res.DifferenceCount = firstDifferences(p.steps)
-	res.Transactions = nextTransactions(p.steps)
+	res.Transactions = nextTransactions(p.steps, cmp.Or(int(req.MaxSteps), maxSteps))
 	return res, nil
 }
 

@@ -10,6 +10,8 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/project"
+	"acquired/fsm/source"
+	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/api/configapi"
@@ -84,6 +86,27 @@ func TestAFormerManagerIsAMember(t *testing.T) {
 	c := newCentre(t, lab)
 	c.wantChanges(node("/project/lab", "project: {manager: /user/bo}, members: [/user/bo, /user/cy]"), true,
 		"change /project/lab project.manager /user/ann /user/bo", "remove /project/lab members[/user/ann]")
+}
+
+func TestWhatADirectoryGaveIsNeitherExportedNorPruned(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t, lab)
+	c.Clause("/", command.View)
+	c.Clause("/", command.Audit, "/role/auditor")
+	c.Principal("/workload/uni", "/role/cloudadmin")
+	c.Clause("/user", command.Write, "/role/cloudadmin")
+	c.Clause("/user", command.Admin, "/role/cloudadmin")
+	c.Clause("/role", command.ApplyRole, "/role/cloudadmin")
+	directory := &pb.SourceConfig{Name: "uni", Kind: source.LDAP, Base: "dc=org", Into: "/user/uni", By: "/workload/uni"}
+	version := fsmtest.Must(c.Operator, source.Record, &statev1.RecordSourceRequest{Source: directory}).Index
+	rosa := &statev1.SourceUser{Id: "1", Name: "rosa", Grants: []string{"/project/lab", "/role/staff"}}
+	fsmtest.Must(c.Cluster, source.UpdateUsers, &statev1.UpdateSourceUsersRequest{Source: "uni", Version: version, Users: []*statev1.SourceUser{rosa}})
+
+	for _, caller := range []*centre{c, c.as(c.Principal("/user/director", "/role/auditor"))} {
+		caller.wantChanges(node("/project/lab", "members: [/user/uni/rosa]")+"  /user/uni/rosa: {roles: [/role/staff]}\n", false)
+		caller.wantChanges(lab+"  /user/uni/rosa: {roles: []}\n", true)
+		caller.wantExport("/", "  /user/uni/rosa:\n    source: uni\n  /workload", "members: [/user/bo, {principal: /user/cy, deputy: true}]")
+	}
 }
 
 func TestAnInheritedDepartmentIsNeitherExportedNorPruned(t *testing.T) {
@@ -223,6 +246,13 @@ func TestWhatIsHiddenIsNeverAbsent(t *testing.T) {
 		t.Errorf("an outsider's export of accounts: got %v, want it denied", err)
 	}
 
+	c.Clause("/", command.Audit, "/role/auditor")
+	auditor := c.as(c.Principal("/user/director", "/role/auditor"))
+	auditor.wantChanges(c.export(), true)
+	if got, want := auditor.export(), c.export(); got != want {
+		t.Errorf("an auditor's export is\n%s\nwant\n%s", got, want)
+	}
+
 	manager.wantExport("/project/lab", "/user/bo", "/account/lab")
 	manager.wantChanges(node("/project/lab/sub", "project: {manager: /user/ann}"), false, "add /project/lab/sub project {manager: /user/ann}")
 	c.Clause("/user/bo", command.View, "/role/nobody")
@@ -235,36 +265,4 @@ func TestWhatIsHiddenIsNeverAbsent(t *testing.T) {
 	if fault.KindOf(err) != fault.Denied || strings.Contains(err.Error(), "/user/bo") {
 		t.Errorf("an export with a hidden member: got %v, want it denied without her name", err)
 	}
-}
-
-// largeFile needs several transactions in most phases.
-func largeFile(projects, members int) string {
-	var file strings.Builder
-	file.WriteString("nodes:\n  /account:\n    assets: {USD: {scale: 2}}\n  /resource/cores:\n")
-	for i := range members {
-		fmt.Fprintf(&file, "  /user/u%d:\n", i)
-	}
-	for i := range projects {
-		fmt.Fprintf(&file, "  /account/p%d:\n    account: {asset: USD}\n    grants: [{allow: [Read, Spend], to: [/project/p%[1]d, /user/admin]}]\n", i)
-		fmt.Fprintf(&file, "  /project/p%d:\n    project: {manager: /user/u0}\n    quotas: {/resource/cores: {total: 8}}\n", i)
-		fmt.Fprintf(&file, "    payers: [{resources: [/resource], accounts: [/account/p%d], most: 5}]\n    members:\n", i)
-		for j := range members {
-			fmt.Fprintf(&file, "      - /user/u%d\n", j)
-		}
-	}
-	return file.String()
-}
-
-func TestAnOrdinaryCallerHasTheBudgetForEachTransaction(t *testing.T) {
-	t.Parallel()
-	c := newCentre(t)
-	c.Clause("/", command.View)
-	for _, top := range []string{"/account", "/project", "/resource", "/user"} {
-		c.mustApply(node(top, ""), false)
-	}
-	admin := c.as(c.Principal("/user/admin", "/role/cloudadmin"))
-	for _, top := range []string{"/account", "/project", "/resource", "/user"} {
-		c.mustApply(node(top, "grants: [{allow: [Read, Write, Admin], to: /user/admin}]"), false)
-	}
-	admin.mustApply(largeFile(105, 12), false)
 }

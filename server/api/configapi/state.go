@@ -161,10 +161,30 @@ func (s *state) members(of *storedProject) (all []*pb.ProjectMember, err error) 
 			break
 		}
 	}
-	if s.needsWholeLists && len(all) < of.memberCount {
+	if !s.needsWholeLists {
+		return all, nil
+	}
+	if len(all) < of.memberCount {
 		return nil, errHidden("members", of.path)
 	}
-	return all, nil
+	return all, s.addSources(of.path, all)
+}
+
+// addSources says which members an identity source gave. The query tells only administrators, but an auditor's check
+// must agree with theirs.
+func (s *state) addSources(p path.Path, members []*pb.ProjectMember) error {
+	if err := s.checkSeesRules("origin of the members", p); err != nil {
+		return err
+	}
+	for _, hooks := range s.v.Hooks {
+		if hooks.GrantedBy == nil {
+			continue
+		}
+		for _, member := range members {
+			member.GrantedBy = cmp.Or(member.GrantedBy, hooks.GrantedBy(s.v, path.Path(member.Principal), p))
+		}
+	}
+	return nil
 }
 
 func isDeputy(member *pb.ProjectMember) bool { return slices.Contains(member.GetRoles(), "deputy") }

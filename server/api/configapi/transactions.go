@@ -28,12 +28,12 @@ const (
 	phaseRemovals // members, roles, grants and denials
 )
 
-// Limits of a transaction. Those of steps and bytes follow Batch.Transact. That of differences keeps it within the
-// budget of work of an ordinary caller, even if each new member already has a hundred roles.
+// Limits of a transaction. Those of steps and bytes follow Batch.Transact. That of differences usually keeps it within
+// the budget of work of an ordinary caller.
 const (
 	maxSteps            = 100
 	maxStepBytes        = 900 << 10
-	maxChanges          = 300
+	maxChanges          = 1000
 	maxChangesInOneStep = 100
 )
 
@@ -70,14 +70,14 @@ func firstDifferences(steps []step) (first []*pb.ConfigDifference, count uint32)
 
 // nextTransactions returns one transaction if all steps fit into it, and otherwise those of the first phase. The
 // transactions share a precondition, so a later phase would be refused for what an earlier one did to the same node.
-func nextTransactions(steps []step) (all []*pb.ConfigTransaction) {
+func nextTransactions(steps []step, stepLimit int) (all []*pb.ConfigTransaction) {
 	slices.SortStableFunc(steps, compareSteps)
-	if !(load{}).with(steps).fits() {
+	if !(load{}).with(steps).fits(stepLimit) {
 		firstPhase := steps[0].phase
 		steps = slices.DeleteFunc(steps, func(s step) bool { return s.phase != firstPhase })
 	}
 	for size := 0; len(steps) > 0 && size < maxPartBytes; {
-		count := countFitting(steps)
+		count := countFitting(steps, stepLimit)
 		transaction := &pb.ConfigTransaction{}
 		for _, s := range steps[:count] {
 			transaction.Steps = append(transaction.Steps, s.request)
@@ -100,7 +100,7 @@ func compareSteps(a, b step) int {
 }
 
 // countFitting returns how many steps go into the next transaction. It keeps those of one node together if it can.
-func countFitting(steps []step) int {
+func countFitting(steps []step, stepLimit int) int {
 	var total load
 	nodeStart := 0
 	for i := range steps {
@@ -108,7 +108,7 @@ func countFitting(steps []step) int {
 			nodeStart = i
 		}
 		total = total.with(steps[i : i+1])
-		if !total.fits() {
+		if !total.fits(stepLimit) {
 			return cmp.Or(nodeStart, i, 1)
 		}
 	}
@@ -127,6 +127,6 @@ func (l load) with(steps []step) load {
 	return l
 }
 
-func (l load) fits() bool {
-	return l.steps <= maxSteps && l.bytes <= maxStepBytes && l.changes <= maxChanges
+func (l load) fits(stepLimit int) bool {
+	return l.steps <= stepLimit && l.bytes <= maxStepBytes && l.changes <= maxChanges
 }

@@ -104,7 +104,8 @@ func widthOf(n *yaml.Node) int {
 
 func text(s string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: s}
-	if strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) }) {
+	isFlagInOldYAML := slices.Contains([]string{"y", "n", "yes", "no", "on", "off"}, strings.ToLower(s))
+	if isFlagInOldYAML || strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) }) {
 		n.Style = yaml.DoubleQuotedStyle
 	}
 	return n
