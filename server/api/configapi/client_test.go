@@ -183,7 +183,7 @@ func TestAnExpensiveTransactionIsDivided(t *testing.T) {
 			}
 			return err
 		})
-		applyFile(t, admin, largeFile(80, 12))
+		applyFile(t, admin, largeFile(105, 12))
 		if refusals == 0 {
 			t.Error("no transaction was too expensive")
 		}

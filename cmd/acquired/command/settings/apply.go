@@ -13,7 +13,6 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/cli/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/shared/configfile"
@@ -42,10 +41,9 @@ states is managed, and what it omits is left alone. It never removes a node, and
 "acquired export" writes such a file. FILE is YAML or JSON, and "-" is standard input.
 
 About 100 changes are applied all or nothing. If a larger run fails or is interrupted, run it again.`,
-		Example:     "  acquired apply lab.yaml --check\n  acquired apply lab.yaml --prune",
-		Args:        cli.Arguments(1, 1, "FILE"),
-		Annotations: help.Everyday(),
-		RunE:        func(cmd *cobra.Command, args []string) error { return runApply(g, cmd, args[0], flags) },
+		Example: "  acquired apply lab.yaml --check\n  acquired apply lab.yaml --prune",
+		Args:    cli.Arguments(1, 1, "FILE"),
+		RunE:    func(cmd *cobra.Command, args []string) error { return runApply(g, cmd, args[0], flags) },
 	}
 	cmd.Flags().BoolVar(&flags.check, "check", false, "only list the differences, and exit with status 1 if there are any")
 	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "only list the differences, and try the first transaction with your permissions")

@@ -9,7 +9,6 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cli/argtype"
-	"acquired/cmd/acquired/cli/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/shared/configfile"
 )
@@ -19,14 +18,13 @@ func ExportCommand(g *cli.Globals) *cobra.Command {
 	var wantsSchema bool
 	cmd := &cobra.Command{
 		Use:   "export [PATH...]",
-		Short: "Write the settings of projects, accounts and resources as a file for apply",
+		Short: "Write projects, accounts, prices and grants as a settings file",
 		Long: `export prints a settings file with the nodes at and below the paths, by default all that you can see.
 It fails if you may see a node, but not read all of its settings.
 
 The file has no balances, allocations, usage, credentials, clauses or annotations, so it is not a backup.`,
-		Example:     "  acquired export /project/lab /account/lab > lab.yaml\n  acquired export --schema > settings.schema.json",
-		Args:        cobra.ArbitraryArgs,
-		Annotations: help.Everyday(),
+		Example: "  acquired export /project/lab /account/lab > lab.yaml\n  acquired export --schema > settings.schema.json",
+		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, paths []string) error {
 			if wantsSchema {
 				return writeSchema(cmd.OutOrStdout(), paths)
@@ -43,7 +41,7 @@ The file has no balances, allocations, usage, credentials, clauses or annotation
 		},
 	}
 	cmd.Flags().BoolVar(&wantsSchema, "schema", false, "print the file's JSON Schema instead, for editors")
-	argtype.Declare(cmd, argtype.Repeated(argtype.Path))
+	argtype.Declare(cmd, argtype.Repeated(argtype.Node))
 	return cli.Declare(cli.Reads, cmd)
 }
 
