@@ -35,6 +35,7 @@ import (
 	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
 	"acquired/cmd/acquired/command/service"
+	"acquired/cmd/acquired/command/settings"
 	"acquired/cmd/acquired/command/slurm"
 	"acquired/cmd/acquired/command/usage"
 	"acquired/cmd/acquired/command/user"
@@ -55,6 +56,7 @@ func nounBuilders() map[string]builder {
 		"acl":        acl.Command,
 		"agent":      agentNoun,
 		"allocation": allocation.Command,
+		"apply":      settings.ApplyCommand,
 		"audit":      audit.Command,
 		"bench":      bench.Command,
 		"budget":     budget.Command,
@@ -63,6 +65,7 @@ func nounBuilders() map[string]builder {
 		"cluster":    cluster.Command,
 		"context":    cli.ContextCommand,
 		"drive":      driveNoun,
+		"export":     settings.ExportCommand,
 		"identity":   identity.IdentityCommand,
 		"invoice":    invoice.Command,
 		"job":        job.Command,
