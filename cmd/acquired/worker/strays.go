@@ -63,8 +63,8 @@ func (w *workspace) findHomeStrays(t *work.Task) *strays {
 }
 
 // settle adds the strays that count as results to "out", and leaves the others in s.files. It returns notes on the
-// strays that are stored, and notes on other losses. An error means that results are lost. Call it as the job's user.
-func (s *strays) settle(t *work.Task, staged fileSet) (stored, losses []string, lost error) {
+// strays that are stored or skipped, and notes on losses. An error means that results are lost. Call it as the job's user.
+func (s *strays) settle(t *work.Task, staged fileSet) (notes, losses []string, lost error) {
 	if s.scratch == "" {
 		return nil, nil, nil
 	}
@@ -92,8 +92,8 @@ func (s *strays) settle(t *work.Task, staged fileSet) (stored, losses []string, 
 		losses = append(losses, "nothing outside out/ is stored, because "+barred.Error())
 	}
 	empty := results.take(func(_ string, stamp fileStamp) bool { return stamp.kind.IsDir() })
-	losses = append(losses, empty.notes("empty directories were not stored", t.Results.Name)...)
-	return kept.notes("counted as results, because the job left no file in out/", ""), losses, lost
+	notes = empty.notes("skipped empty directories", t.Results.Name) // they have no data, so this is no loss
+	return append(notes, kept.notes("counted as results, because the job left no file in out/", "")...), losses, lost
 }
 
 // describeDeleted returns a note on the strays that were neither stored nor kept.
