@@ -18,6 +18,7 @@ import (
 	"acquired/cmd/acquired/slurm/sbatch"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 var (
@@ -86,8 +87,8 @@ func (r *runner) slurmRun(t *work.Task, a account, directory string) sbatch.Run 
 
 // submissionOf asks the cluster for the job name and array size of a Slurm script, which work.Task does not carry. If
 // the worker may not see the job, as with a limited access key, it returns a note instead, and the job still runs.
-func (r *runner) submissionOf(ctx context.Context, t *work.Task) (s sbatch.Submission, notes []string, err error) {
-	if !sbatch.HasDirectives(t.Script) {
+func (r *runner) submissionOf(ctx context.Context, t *work.Task) (s jobspec.Submission, notes []string, err error) {
+	if !jobspec.HasDirectives(t.Script) {
 		return s, nil, nil
 	}
 	j, err := r.jobs.Show(client.WithRead(ctx, client.Latest), &pb.ShowJobRequest{Id: t.Id})
@@ -97,7 +98,7 @@ func (r *runner) submissionOf(ctx context.Context, t *work.Task) (s sbatch.Submi
 	if j.GetSpec() == nil {
 		return s, []string{"SLURM_JOB_NAME, SLURM_SUBMIT_HOST and the size of the array were not set: the worker may not read the job"}, nil
 	}
-	return sbatch.SubmissionOf(j.Spec), nil, nil
+	return jobspec.SubmissionOf(j.Spec), nil, nil
 }
 
 // jobVariable returns the last value that a job gives a variable.

@@ -19,6 +19,7 @@ import (
 	"acquired/cmd/acquired/slurm/sbatch"
 	"acquired/cmd/acquired/worker/supervisor"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 // This file takes one run of a job from start to end: prepare a private directory (the workspace), run the command
@@ -285,12 +286,12 @@ type execution struct {
 func (e *execution) settleStrays(t *work.Task, w *workspace, a account, staged fileSet) (left []*strays) {
 	err := asUser(a.user, func() error {
 		inScratch := findStrays(w.scratch(), staged)
-		stored, losses, lost := inScratch.settle(t, staged)
+		notes, losses, lost := inScratch.settle(t, staged)
 		left = append(left, inScratch)
 		if a.isTemporary {
 			left = append(left, w.findHomeStrays(t))
 		}
-		e.notes = append(e.notes, stored...)
+		e.notes = append(e.notes, notes...)
 		e.noteLosses(losses...)
 		if errors.Is(lost, errRemovedInputs) && failureOf(e.Result, nil) != nil {
 			return nil // it would hide the cause of the failure
@@ -413,7 +414,7 @@ func (r *runner) execute(ctx context.Context, t *work.Task, w *workspace, a acco
 }
 
 // environmentFor returns the variables of a run, and notes on those of the job that were ignored.
-func (r *runner) environmentFor(t *work.Task, w *workspace, a account, gpus []string, submission sbatch.Submission) (env, notes []string) {
+func (r *runner) environmentFor(t *work.Task, w *workspace, a account, gpus []string, submission jobspec.Submission) (env, notes []string) {
 	assigned := reservedVariables(t, w.scratch())
 	maps.DeleteFunc(assigned, func(_, value string) bool { return value == "" })
 	if r.gpus.managed {

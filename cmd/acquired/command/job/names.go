@@ -14,9 +14,9 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/slurm/sbatch"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 // Commands accept a job's name in place of its id, and this file resolves such names. A name is unique among one
@@ -24,7 +24,7 @@ import (
 // and keep the script's name in a tag. Jobs that share a name in this way are called namesakes.
 
 // scriptNameTag is the tag that holds a job's name as the script gave it, without any suffix.
-const scriptNameTag = sbatch.NameTag
+const scriptNameTag = jobspec.NameTag
 
 var namedTask = regexp.MustCompile(`^(.+)(:\d+)$`)
 
@@ -69,9 +69,9 @@ func resolveTask(ctx context.Context, c *client.Client, name, suffix string) (st
 	if err != nil {
 		return "", err
 	}
-	list, _ := sbatch.SplitArray(array.GetSpec().GetArray())
+	list, _ := jobspec.SplitArray(array.GetSpec().GetArray())
 	task, err := strconv.ParseUint(suffix[1:], 10, 64)
-	if err != nil || list == "" || sbatch.HasTask(list, task) {
+	if err != nil || list == "" || jobspec.HasTask(list, task) {
 		return id + suffix, nil // the cluster explains any other mistake
 	}
 	missing := fault.NotFound.New("%q means job %s, which has no task %d: its tasks are %s", name, id, task, list).With("job", id+suffix)
@@ -193,7 +193,7 @@ func submitNamed(ctx context.Context, c *client.Client, f *specFlags, requestID 
 		return res, err
 	case f.namedByScript:
 		f.spec.Name += fmt.Sprintf("-%x", suffix[:5])
-	case err != nil && sbatch.HasDirectives(f.spec.Script):
+	case err != nil && jobspec.HasDirectives(f.spec.Script):
 		// The two jobs may differ only in values that submit added by itself. Copy those values from the earlier job
 		// and try again.
 		refusal, _ := errors.AsType[*fault.Fault](err)

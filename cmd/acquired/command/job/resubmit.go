@@ -3,8 +3,6 @@ package job
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,16 +13,13 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cli/argtype"
-	"acquired/cmd/acquired/slurm/sbatch"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 // reasonTimeout is the reason of a job that failed at its time limit.
 const reasonTimeout = "timeout"
-
-// newLimits holds the limits for a resubmitted job. A zero field keeps the old job's limit.
-type newLimits struct{ seconds, memoryMiB uint64 }
 
 // withResubmission adds --time and --memory to retry. They need a new job, because a job's limits determine
 // its reservation and its place in the queue.
@@ -43,12 +38,12 @@ func withResubmission(g *cli.Globals, s *selection, cmd *cobra.Command) *cobra.C
 		if flags.Changed("time") && (limit <= 0 || limit%time.Second != 0) {
 			return cli.Usage("--time %s is not a positive, whole number of seconds", limit)
 		}
-		limits := newLimits{seconds: uint64(limit / time.Second)}
+		limits := jobspec.Limits{Seconds: uint64(limit / time.Second)}
 		if flags.Changed("memory") {
-			if limits.memoryMiB, err = ParseMebibytes("memory", memory); err != nil {
+			if limits.MemoryMiB, err = ParseMebibytes("memory", memory); err != nil {
 				return err
 			}
-			if limits.memoryMiB == 0 {
+			if limits.MemoryMiB == 0 {
 				return cli.Usage("--memory %q is less than 1 MiB", memory)
 			}
 		}
@@ -68,7 +63,7 @@ func withResubmission(g *cli.Globals, s *selection, cmd *cobra.Command) *cobra.C
 }
 
 // resubmit submits a job, or some tasks of one array, again.
-func resubmit(ctx context.Context, c *client.Client, chosen []*pb.JobDescription, limits newLimits, once *cli.RequestFlag) (cli.Shape, error) {
+func resubmit(ctx context.Context, c *client.Client, chosen []*pb.JobDescription, limits jobspec.Limits, once *cli.RequestFlag) (cli.Shape, error) {
 	id, tasks, err := originOf(chosen)
 	if err != nil {
 		return nil, err
@@ -84,7 +79,7 @@ func resubmit(ctx context.Context, c *client.Client, chosen []*pb.JobDescription
 	if old.Spec == nil || submitterOf(old) != me.Principal { // an admin would run another's script with their own permissions
 		return nil, fault.Denied.New("only the submitter of job %s can submit it again with --time or --memory", id)
 	}
-	spec := renewedSpec(old, tasks, limits)
+	spec := jobspec.Repeat(old, tasks, limits)
 	res, err := c.Job.Submit(client.WithRequestID(ctx, once.Resolve()), &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}})
 	if err != nil {
 		return nil, once.Explain(hintPayer(err))
@@ -123,44 +118,4 @@ func originOf(chosen []*pb.JobDescription) (id string, tasks []uint64, err error
 	}
 	slices.Sort(tasks)
 	return id, slices.Compact(tasks), nil
-}
-
-// renewedSpec modifies the spec of an ended job so that it can be submitted as a new job with the given tasks and
-// limits.
-func renewedSpec(old *pb.JobDescription, tasks []uint64, limits newLimits) *pb.JobSpec {
-	spec := old.Spec
-	// The new job gets another name and may have fewer tasks, so record the original values in tags.
-	inherited := sbatch.Submission{Name: spec.Name}
-	if sbatch.HasDirectives(spec.Script) {
-		inherited = sbatch.SubmissionOf(spec)
-	}
-	for _, tag := range inherited.Tags() {
-		if !slices.ContainsFunc(spec.Tags, func(own *pb.Metadatum) bool { return own.Key == tag.Key }) {
-			spec.Tags = append(spec.Tags, tag)
-		}
-	}
-	if len(spec.Tags) > sbatch.MaxTags {
-		spec.Tags = slices.DeleteFunc(spec.Tags, isHostTag)
-	}
-	if len(tasks) > 0 {
-		_, atOnce := sbatch.SplitArray(spec.Array)
-		spec.Array = sbatch.FormatIndexes(tasks) + atOnce
-	}
-	spec.TimeLimitSeconds = cmp.Or(limits.seconds, spec.TimeLimitSeconds)
-	spec.Size.MemoryMib = cmp.Or(limits.memoryMiB, spec.Size.MemoryMib)
-	spec.StartByUnixNanos = 0
-	// If the old job started, its dependencies were met. Drop them, because those jobs may have been deleted since.
-	if old.StartedUnixNanos != 0 {
-		spec.After = nil
-	}
-	// Derive the name from the old job, the tasks and the limits. Names are unique, so repeating the command finds
-	// the same new job and does not run it twice.
-	sum := sha256.Sum256(fmt.Appendln(nil, old.Id, spec.Array, spec.TimeLimitSeconds, spec.Size.MemoryMib))
-	base := "retry"
-	if at := slices.IndexFunc(spec.Tags, func(tag *pb.Metadatum) bool { return tag.Key == scriptNameTag }); at >= 0 {
-		base = spec.Tags[at].Value
-	}
-	suffix := fmt.Sprintf("-%x", sum[:5])
-	spec.Name = strings.ToValidUTF8(base[:min(len(base), sbatch.MaxTagBytes-len(suffix))], "") + suffix
-	return spec
 }

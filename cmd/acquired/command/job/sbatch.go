@@ -13,6 +13,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/slurm/sbatch"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 // applyDirectives sets the flags that the script's #SBATCH lines ask for, unless the command line has
@@ -105,26 +106,24 @@ func (f *specFlags) applyDirectives(cmd *cobra.Command, script string) error {
 // not set.
 func (f *specFlags) addScriptTags() {
 	if f.namedByScript {
-		f.spec.Tags = append(f.spec.Tags, &pb.Metadatum{Key: sbatch.NameTag, Value: f.spec.Name})
+		f.spec.Tags = append(f.spec.Tags, &pb.Metadatum{Key: jobspec.NameTag, Value: f.spec.Name})
 	}
 	if !sbatch.UsesSubmitHost(f.spec.Script) {
 		return
 	}
 	host, err := os.Hostname()
-	hasRoom := len(f.spec.Tags) < sbatch.MaxTags && len(host) <= sbatch.MaxTagBytes
-	if err == nil && hasRoom && !slices.ContainsFunc(f.spec.Tags, isHostTag) {
-		f.spec.Tags = append(f.spec.Tags, &pb.Metadatum{Key: sbatch.HostTag, Value: host})
+	hasRoom := len(f.spec.Tags) < jobspec.MaxTags && len(host) <= jobspec.MaxTagBytes
+	if err == nil && hasRoom && !slices.ContainsFunc(f.spec.Tags, jobspec.IsHostTag) {
+		f.spec.Tags = append(f.spec.Tags, &pb.Metadatum{Key: jobspec.HostTag, Value: host})
 	}
 }
-
-func isHostTag(tag *pb.Metadatum) bool { return tag.Key == sbatch.HostTag }
 
 // matchEarlier aligns the spec with an earlier job of the same name in the values that submit adds by itself: the
 // host tag, and the mail and output settings from #SBATCH lines. The cluster then recognizes the job as the same,
 // even if the earlier one was submitted from another host or by an older release of this program.
 func (f *specFlags) matchEarlier(earlier *pb.JobSpec) {
-	f.spec.Tags = slices.DeleteFunc(f.spec.Tags, isHostTag)
-	if at := slices.IndexFunc(earlier.Tags, isHostTag); at >= 0 {
+	f.spec.Tags = slices.DeleteFunc(f.spec.Tags, jobspec.IsHostTag)
+	if at := slices.IndexFunc(earlier.Tags, jobspec.IsHostTag); at >= 0 {
 		f.spec.Tags = slices.Insert(f.spec.Tags, min(at, len(f.spec.Tags)), earlier.Tags[at])
 	}
 	if f.notifyByScript {

@@ -18,10 +18,10 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cli/argtype"
 	"acquired/cmd/acquired/cli/help"
-	"acquired/cmd/acquired/slurm/sbatch"
 	"acquired/cmd/acquired/worker"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 // specFlags holds the flags of "job submit" and "job quote", and the job spec that is built from them.
@@ -99,7 +99,7 @@ func specCommand(use string, do func(cmd *cobra.Command, f *specFlags) error) *c
 		if f.spec.Output == noOutput {
 			f.spec.Output, f.spec.DiscardFiles = "", true
 		}
-		sbatch.NormalizeTasks(f.spec)
+		jobspec.NormalizeTasks(f.spec)
 		f.addScriptTags()
 		if err := checkSlurmFeatures(f.spec, cmd.ErrOrStderr()); err != nil {
 			return err

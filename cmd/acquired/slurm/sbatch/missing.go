@@ -7,6 +7,7 @@ import (
 
 	"acquired/cmd/acquired/cli/argtype"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 var variableName = argtype.LazyRegexp(`\b(SLURM_\w+|SLURMD_NODENAME)`)
@@ -46,7 +47,7 @@ func givenVariables(spec *pb.JobSpec) map[string]string {
 	const known = "known to the worker"
 	given := Variables(spec.Script, Run{
 		Array: spec.Array, Host: known, User: known, Queue: known, Restarts: 1,
-		MemoryMiB: spec.Size.GetMemoryMib(), GPUs: uint64(spec.Size.GetGpus()), Submission: SubmissionOf(spec),
+		MemoryMiB: spec.Size.GetMemoryMib(), GPUs: uint64(spec.Size.GetGpus()), Submission: jobspec.SubmissionOf(spec),
 	})
 	for _, v := range spec.Environment {
 		given[v.Key] = v.Value

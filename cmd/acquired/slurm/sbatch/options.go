@@ -4,9 +4,11 @@ package sbatch
 import (
 	"fmt"
 	"strings"
+
+	"acquired/server/shared/frontend/jobspec"
 )
 
-const marker = "#SBATCH"
+const marker = jobspec.Marker
 
 // option is one option of an #SBATCH line, under its long name.
 type option struct {

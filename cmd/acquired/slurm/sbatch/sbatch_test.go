@@ -12,6 +12,7 @@ import (
 
 	"acquired/cmd/acquired/slurm/sbatch"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 // describe lists what a request sets, and then what it ignores.
@@ -125,10 +126,10 @@ func TestVariables(t *testing.T) {
 
 func TestOnlySafeVariablesAreSet(t *testing.T) {
 	t.Parallel()
-	spec := &pb.JobSpec{Command: []string{"bin/fit.sh"}, Array: "0-95:10%2", Tags: []*pb.Metadatum{{Key: sbatch.HostTag, Value: "login1"}}}
+	spec := &pb.JobSpec{Command: []string{"bin/fit.sh"}, Array: "0-95:10%2", Tags: []*pb.Metadatum{{Key: jobspec.HostTag, Value: "login1"}}}
 	run := sbatch.Run{
 		Job: sbatch.JobNumber("9.4", ""), Array: "7.1", Task: "20", Directory: "/study", Host: "n1", User: "ada", Queue: "/queue/short",
-		Cores: 4, MemoryMiB: 4096, GPUs: 2, Restarts: 1, Submission: sbatch.SubmissionOf(spec),
+		Cores: 4, MemoryMiB: 4096, GPUs: 2, Restarts: 1, Submission: jobspec.SubmissionOf(spec),
 	}
 	want := map[string]string{
 		"SLURM_ARRAY_JOB_ID": "7.1", "SLURM_ARRAY_TASK_ID": "20",
@@ -144,7 +145,7 @@ func TestOnlySafeVariablesAreSet(t *testing.T) {
 	if diff := cmp.Diff(want, sbatch.Variables([]byte("#!/bin/sh"), run)); diff != "" {
 		t.Errorf("without #SBATCH lines (-want +got):\n%s", diff)
 	}
-	if got := sbatch.SubmissionOf(&pb.JobSpec{Name: "other", Array: "20", Tags: run.Submission.Tags()}); got != run.Submission {
+	if got := jobspec.SubmissionOf(&pb.JobSpec{Name: "other", Array: "20", Tags: run.Submission.Tags()}); got != run.Submission {
 		t.Errorf("a job with its tags is described as %+v, want %+v", got, run.Submission)
 	}
 }

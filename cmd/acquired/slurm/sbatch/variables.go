@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strconv"
 	"strings"
+
+	"acquired/server/shared/frontend/jobspec"
 )
 
 // Run describes a run of a script. Array and Task are empty unless it is a task of an array.
@@ -15,7 +17,7 @@ type Run struct {
 	Cores, MemoryMiB, GPUs uint64
 	// Restarts counts the earlier runs of the job.
 	Restarts   uint64
-	Submission Submission
+	Submission jobspec.Submission
 }
 
 // Variables returns the Slurm environment variables of a run. Every task of an array gets the array's number and its own
@@ -41,7 +43,7 @@ func Variables(script []byte, run Run) map[string]string {
 		variables["SLURM_ARRAY_JOB_ID"] = run.Array
 		variables["SLURM_ARRAY_TASK_ID"] = run.Task
 	}
-	if !HasDirectives(script) {
+	if !jobspec.HasDirectives(script) {
 		return variables
 	}
 	asked, err := Parse(script)
@@ -86,7 +88,7 @@ const (
 
 // JobID returns the id of a job or task as its script sees it: a number if it has #SBATCH lines.
 func JobID(id, number string, script []byte) string {
-	if HasDirectives(script) {
+	if jobspec.HasDirectives(script) {
 		return JobNumber(id, number)
 	}
 	return id
@@ -109,12 +111,7 @@ func JobNumber(id, number string) string {
 	return strconv.FormatUint(index*numbersPerIndex+counter, 10)
 }
 
-// HasDirectives reports whether a script has #SBATCH lines.
-func HasDirectives(script []byte) bool {
-	return bytes.HasPrefix(script, []byte(marker)) || bytes.Contains(script, []byte("\n"+marker))
-}
-
 // UsesSubmitHost reports whether a script with #SBATCH lines mentions SLURM_SUBMIT_HOST.
 func UsesSubmitHost(script []byte) bool {
-	return HasDirectives(script) && bytes.Contains(script, []byte("SLURM_SUBMIT_HOST"))
+	return jobspec.HasDirectives(script) && bytes.Contains(script, []byte("SLURM_SUBMIT_HOST"))
 }

@@ -25,6 +25,7 @@ import (
 	"acquired/cmd/acquired/slurm/sbatch"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 // The tags of a job at the partner: the local queue, and the local job.
@@ -222,8 +223,8 @@ func (f *Forwarder) specFor(t *work.Task, local *pb.JobDescription, attempt int)
 		environment = append(environment, &pb.Metadatum{Key: sbatch.ArrayNumberVariable, Value: strconv.FormatUint(uint64(t.ArrayNumber), 10)})
 	}
 	tags := []*pb.Metadatum{{Key: queueTag, Value: tagValue(t.Queue)}, {Key: jobTag, Value: t.Id}}
-	if sbatch.HasDirectives(t.Script) {
-		tags = append(tags, sbatch.SubmissionOf(local.Spec).Tags()...)
+	if jobspec.HasDirectives(t.Script) {
+		tags = append(tags, jobspec.SubmissionOf(local.Spec).Tags()...)
 	}
 	return &pb.JobSpec{
 		Queue: f.Queue, Payer: f.Payer, Project: f.Project,

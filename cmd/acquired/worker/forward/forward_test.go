@@ -13,10 +13,10 @@ import (
 
 	"acquired/client"
 	"acquired/client/work"
-	"acquired/cmd/acquired/slurm/sbatch"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/servertest"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 // In these tests, one cluster is its own partner: it forwards from one queue to another.
@@ -108,8 +108,8 @@ func TestASlurmScriptKeepsItsNameAndArrayAtThePartner(t *testing.T) {
 		s.after(time.Second, s.submit(&pb.JobSpec{Name: "fit", Array: "2-6:2%1", Script: []byte("#SBATCH -c 1"), TimeLimitSeconds: 60}))
 		forwarded, err := s.Job.List(s.t.Context(), &pb.JobsRequest{Queue: there})
 		s.must(forwarded, err)
-		want := sbatch.Submission{Name: "fit", Array: sbatch.ArrayExtent{Count: 3, Min: 2, Max: 6, Step: 2}}
-		if got := sbatch.SubmissionOf(s.after(0, forwarded.Jobs[0].Id).Spec); got != want {
+		want := jobspec.Submission{Name: "fit", Array: jobspec.ArrayExtent{Count: 3, Min: 2, Max: 6, Step: 2}}
+		if got := jobspec.SubmissionOf(s.after(0, forwarded.Jobs[0].Id).Spec); got != want {
 			s.t.Errorf("got %+v, want %+v", got, want)
 		}
 	})

@@ -1,13 +1,13 @@
-package sbatch
+package jobspec
 
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"acquired/cmd/acquired/cli/argtype"
+	"sync"
 )
 
 // maxTasks is the cluster's limit for an array.
@@ -140,7 +140,7 @@ func extentOf(array string) ArrayExtent {
 	return extent
 }
 
-var stepForm = argtype.LazyRegexp(`:\s*(\d+)`)
+var stepForm = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`:\s*(\d+)`) })
 
 // firstStep returns the first step that is written in an array, or 1.
 func firstStep(array string) uint64 {

@@ -1,4 +1,4 @@
-package sbatch_test
+package jobspec_test
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/cmd/acquired/slurm/sbatch"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/shared/frontend/jobspec"
 )
 
 func TestNormalizeArray(t *testing.T) {
@@ -21,7 +21,7 @@ func TestNormalizeArray(t *testing.T) {
 		// The cluster explains these.
 		"5-1": "5-1", "[1-3": "[1-3", "[1]2": "[1]2", "[]": "[]", "3,x": "3,x", "1-4:0": "1-4:0", "5,0-4000000000": "0-4000000000,5",
 	} {
-		if got := sbatch.NormalizeArray(array); got != want {
+		if got := jobspec.NormalizeArray(array); got != want {
 			t.Errorf("%q: got %q, want %q", array, got, want)
 		}
 	}
@@ -41,7 +41,7 @@ func TestANormalizedArrayHasTheSameTasksInOrder(t *testing.T) {
 				tasks[n] = true
 			}
 		}
-		normalized := sbatch.NormalizeArray(strings.Join(parts, ","))
+		normalized := jobspec.NormalizeArray(strings.Join(parts, ","))
 		var got []int
 		for part := range strings.SplitSeq(normalized, ",") {
 			first, last, step := 0, 0, 1
@@ -58,7 +58,7 @@ func TestANormalizedArrayHasTheSameTasksInOrder(t *testing.T) {
 
 func TestTheStepIsTheFirstThatWasWritten(t *testing.T) {
 	t.Parallel()
-	for array, want := range map[string]sbatch.ArrayExtent{
+	for array, want := range map[string]jobspec.ArrayExtent{
 		"":                   {},
 		"1-3,7":              {Count: 4, Min: 1, Max: 7, Step: 1},
 		"0-10:10,100-110:10": {Count: 4, Min: 0, Max: 110, Step: 10},
@@ -68,8 +68,8 @@ func TestTheStepIsTheFirstThatWasWritten(t *testing.T) {
 		"1,3,5,5":            {Count: 3, Min: 1, Max: 5, Step: 1},
 	} {
 		spec := &pb.JobSpec{Array: array, Script: []byte("#SBATCH -c 1")}
-		sbatch.NormalizeTasks(spec)
-		if got := sbatch.SubmissionOf(spec).Array; got != want {
+		jobspec.NormalizeTasks(spec)
+		if got := jobspec.SubmissionOf(spec).Array; got != want {
 			t.Errorf("%q: got %+v, want %+v", array, got, want)
 		}
 	}
@@ -80,7 +80,7 @@ func TestHasTask(t *testing.T) {
 	const array = "0,2-3,10-25:5%4"
 	var got []uint64
 	for task := range uint64(40) {
-		if sbatch.HasTask(array, task) {
+		if jobspec.HasTask(array, task) {
 			got = append(got, task)
 		}
 	}

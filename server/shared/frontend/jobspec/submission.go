@@ -1,6 +1,9 @@
-package sbatch
+// Package jobspec reads and derives the specifications of jobs: their arrays, the tags that describe their submission,
+// and the job that repeats an ended one. The command line, the worker and the console share it.
+package jobspec
 
 import (
+	"bytes"
 	"fmt"
 	"path"
 
@@ -77,3 +80,14 @@ func NormalizeTasks(spec *pb.JobSpec) {
 		spec.Tags = append(spec.Tags, Submission{Array: extent}.Tags()...)
 	}
 }
+
+// Marker starts a line of a script that has options for sbatch.
+const Marker = "#SBATCH"
+
+// HasDirectives reports whether a script has #SBATCH lines.
+func HasDirectives(script []byte) bool {
+	return bytes.HasPrefix(script, []byte(Marker)) || bytes.Contains(script, []byte("\n"+Marker))
+}
+
+// IsHostTag reports whether a tag is HostTag.
+func IsHostTag(tag *pb.Metadatum) bool { return tag.Key == HostTag }
