@@ -58,6 +58,10 @@ type Change struct {
 
 	// base is the version that was changed, and last is the one that starts last. They are nil for a new plan.
 	base, last *pb.UsagePlan
+	// next follows base, if any version does.
+	next *pb.UsagePlan
+	// mayInsert reports that the cluster checks a version that starts before another.
+	mayInsert bool
 	preview    *pb.SetPriceResponse
 	// now is in Unix nanoseconds.
 	now int64
@@ -65,6 +69,9 @@ type Change struct {
 
 // calendarFormat is the first format in which a gauge can follow the calendar.
 const calendarFormat = 11
+
+// insertFormat is the first format in which PutPlan refuses a price that the next version undoes.
+const insertFormat = 11
 
 // Prepare computes a SetPrice call, and only reads from conn. now is in Unix nanoseconds, and format is the cluster's.
 func Prepare(ctx context.Context, conn grpc.ClientConnInterface, req *pb.SetPriceRequest, now int64, format uint32) (*Change, error) {
@@ -80,7 +87,7 @@ func Prepare(ctx context.Context, conn grpc.ClientConnInterface, req *pb.SetPric
 		return nil, err
 	}
 	applyRescaling(versions, confirmation)
-	c := &Change{now: now}
+	c := &Change{now: now, mayInsert: format >= insertFormat}
 	draft := c.startFrom(req, name, versions)
 	plan := &Plan{UsagePlan: draft, known: namedReporters[req.Reporter]}
 	if plan.known == nil {

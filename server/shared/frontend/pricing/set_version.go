@@ -21,6 +21,9 @@ import (
 // DefaultPlan is the name of a resource's first plan.
 const DefaultPlan = "basic"
 
+// LaterStartDetail is the detail of a refusal that has the start of the version which would undo a price.
+const LaterStartDetail = "later_start"
+
 // startOf returns when a request's prices start if the plan is in use.
 func startOf(req *pb.SetPriceRequest, now int64) int64 {
 	return cmp.Or(req.FromUnixNanos, calendar.NextDay(now))
@@ -89,6 +92,9 @@ func (c *Change) startFrom(req *pb.SetPriceRequest, name string, versions []*pb.
 		return &pb.UsagePlan{Resource: req.Resource, Name: name, WithoutPrice: "fail"}
 	}
 	c.base, c.last = versions[0], versions[len(versions)-1]
+	if len(versions) > 1 {
+		c.next = versions[1]
+	}
 	return editableCopy(c.base)
 }
 
@@ -106,9 +112,16 @@ func (c *Change) schedule(req *pb.SetPriceRequest, changed *pb.UsagePlan) error 
 		// PutPlan stores nothing for a copy of the last version, but still checks the caller's permissions.
 		changed = editableCopy(c.last)
 		c.preview.FromUnixNanos = c.base.FromUnixNanos
+	case !isLast && c.lastsUntilNext(req, changed):
+		// Without a start, PutPlan would take a copy of the last version for a repetition.
+		changed.FromUnixNanos = cmp.Or(from, startOf(req, c.now))
+		c.preview.FromUnixNanos = changed.FromUnixNanos
+		warning := "this price lasts until " + calendar.Format(c.next.FromUnixNanos) + ", when the scheduled one takes over"
+		c.preview.Warnings = append(c.preview.Warnings, warning)
 	case !isLast:
 		refusal := fault.Conflict.New("cannot set this price: version %d of plan %s starts later, at %s, and would undo it: start the price then, or withdraw that version first",
 			c.last.Version, c.last.Name, calendar.Format(c.last.FromUnixNanos))
+		refusal = refusal.With(LaterStartDetail, calendar.Format(c.last.FromUnixNanos))
 		return refusal.With("field", "from").With("plan", c.last.Name).With("version", strconv.Itoa(int(c.last.Version)))
 	default:
 		changed.FromUnixNanos, c.preview.FromUnixNanos = from, from
@@ -117,6 +130,51 @@ func (c *Change) schedule(req *pb.SetPriceRequest, changed *pb.UsagePlan) error 
 	c.Put = &pb.PutPlanRequest{Plan: changed, ReplaceUnused: true, IfLastVersion: new(c.last.GetVersion())}
 	c.Put.DropPrices = removesRule(c.base, changed) // it began as a copy, so the request has asked for that
 	return nil
+}
+
+// lastsUntilNext reports whether a change may start before the next version. It must change only amounts, and only
+// those for which the next version has an amount of its own. Setting up a reporter never adds such a version.
+func (c *Change) lastsUntilNext(req *pb.SetPriceRequest, changed *pb.UsagePlan) bool {
+	if !c.mayInsert || c.next == nil || c.preview.Unchanged || req.Reporter != "" {
+		return false
+	}
+	if !hasSameContent(withoutAmounts(c.base), withoutAmounts(changed)) {
+		return false
+	}
+	for _, m := range changed.Metrics {
+		for _, price := range AllPrices(m) {
+			before := amountOf(FindMetric(c.base, m.Name), price)
+			later := amountOf(FindMetric(c.next, m.Name), price)
+			if canonicalAmount(price.Amount) != before && later == before {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// withoutAmounts returns a copy of a version whose prices have no amounts.
+func withoutAmounts(version *pb.UsagePlan) *pb.UsagePlan {
+	shape := editableCopy(version)
+	for _, m := range shape.Metrics {
+		for _, price := range m.Prices {
+			price.Amount = ""
+		}
+		for _, price := range m.ClassPrices {
+			price.Amount = ""
+		}
+	}
+	return shape
+}
+
+// amountOf returns the canonical amount that a metric has for the class and asset of a price, or "". m may be nil.
+func amountOf(m *pb.UsageMetric, like *pb.ClassPrice) string {
+	for _, price := range AllPrices(m) {
+		if price.Class == like.Class && price.Asset == like.Asset {
+			return canonicalAmount(price.Amount)
+		}
+	}
+	return ""
 }
 
 // removesRule reports whether a metric of old has tiers or steps, and has none in changed. old may be nil.
