@@ -7,3 +7,9 @@ func TestBrowserRowsOfMoney(t *testing.T) {
 	t.Parallel()
 	browse(t, "money.js", *screens)
 }
+
+// TestBrowserRowsOfUndoing: in a real browser, the office undoes a wrong payer, price, account and resource.
+func TestBrowserRowsOfUndoing(t *testing.T) {
+	t.Parallel()
+	browse(t, "undo.js", *screens)
+}

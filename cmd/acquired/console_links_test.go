@@ -18,7 +18,8 @@ import (
 
 var consoleLink = regexp.MustCompile(`<a [^>]*href="([/?][^"]*)"`)
 
-// TestConsoleLinksOpen follows the links of the sample centre as each of its people. None may be refused.
+// TestConsoleLinksOpen follows the links of the sample centre as each of its people. None may be refused, and no
+// page may show internals.
 func TestConsoleLinksOpen(t *testing.T) {
 	t.Parallel()
 	needProgram(t)
@@ -64,6 +65,9 @@ func followLinks(t *testing.T, start string) int {
 			continue
 		}
 		page := res.Request.URL
+		if strings.HasPrefix(res.Header.Get("Content-Type"), "text/html") {
+			wantNoInternals(t, page, string(body))
+		}
 		for _, link := range consoleLink.FindAllSubmatch(body, -1) {
 			target, err := page.Parse(html.UnescapeString(string(link[1])))
 			if err != nil {
@@ -78,4 +82,38 @@ func followLinks(t *testing.T, start string) int {
 		}
 	}
 	return len(foundOn)
+}
+
+// operatorPages are about the cluster, the access rules and the log, in the terms of the reference.
+var operatorPages = regexp.MustCompile(`^/(cluster|tree|audit|review|do/(grant|deny|revoke)-permission)\b`)
+
+var (
+	// literalText is a command to copy, the command or output of a job, or the fields of a request that the user can unfold.
+	literalText = regexp.MustCompile(`(?s)<details><summary>All fields of .*?</details>|<code>.*?</code>|<pre.*?</pre>|<th scope="row">Command</th><td>[^<]*`)
+	inlineTag   = regexp.MustCompile(`</?(b|i)>`)
+	anyTag      = regexp.MustCompile(`<[^>]*>`)
+	// internals are words that need the glossary, numbers of shares, counts of bytes, and flags.
+	internals = regexp.MustCompile(`(?i)\b(leaf|clauses?|backers?|share \d+\.\d+|plan basic|keep others|\d{4,} bytes)\b|[,(] ?most \d|[ (]--[a-z]`)
+	// allocationAccount matches the name of an allocation's account, and whether its project follows.
+	allocationAccount = regexp.MustCompile(`allocation-\d+( of \w)?`)
+)
+
+func wantNoInternals(t *testing.T, page *url.URL, body string) {
+	t.Helper()
+	if operatorPages.MatchString(page.Path) {
+		return
+	}
+	_, main, _ := strings.Cut(body, "<main")
+	words := inlineTag.ReplaceAllString(literalText.ReplaceAllString(main, "<br>"), "")
+	words = html.UnescapeString(strings.Join(strings.Fields(anyTag.ReplaceAllString(words, " ")), " "))
+	found := internals.FindAllStringIndex(words, 1)
+	for _, match := range allocationAccount.FindAllStringSubmatchIndex(words, -1) {
+		if hasProject := match[2] >= 0; !hasProject {
+			found = append(found, match)
+			break
+		}
+	}
+	for _, at := range found {
+		t.Errorf("%s shows %q: %s", page.RequestURI(), words[at[0]:at[1]], words[max(at[0]-80, 0):min(at[1]+60, len(words))])
+	}
 }

@@ -33,6 +33,8 @@ type accountPage struct {
 	// CostCodeAt is the account, or the directory from which it inherits CostCode.
 	CostCode, CostCodeAt string
 	Editable             bool
+	// Project is set for the account of an allocation.
+	Project string
 }
 
 // accounts shows an account, or the accounts under a directory.
@@ -124,6 +126,7 @@ func account(v *visit, one *pb.AccountResponse) error {
 	if page.CostCode, page.CostCodeAt, err = v.costCodeOf(one.Path); err != nil && !isHidden(err) {
 		return err
 	}
+	page.Project = v.projectOfAccount(one.Path)
 	if one.State != "closed" && !isAllocationAccount(one.Path) {
 		if page.Editable, err = v.can("Admin", one.Path); err != nil {
 			return err

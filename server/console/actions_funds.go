@@ -18,7 +18,7 @@ var paidResources = input{
 
 // fundsActions are the forms for accounts, payers and spending caps. A payer is a list of accounts that pays for the
 // usage that the project's allocations do not cover. A cap limits how much one member can spend.
-var fundsActions = map[string]action{
+var fundsActions = merged(accountStateActions, map[string]action{
 	"set-payer": {
 		title: "Set a payer for {project}", call: pb.Project_SetPayer_FullMethodName, allowed: maySetPayer, facts: payerFacts,
 		intro: "A payer pays for what the project's allocations do not cover. It replaces the other payers of its resources. " +
@@ -42,25 +42,33 @@ var fundsActions = map[string]action{
 	"change-payer": {
 		title: "Change a payer of {project}", call: pb.Project_ChangePayer_FullMethodName, allowed: mayChangePayer,
 		inputs: []input{
-			inProject, {as: "id", fixed: true}, {as: "asset", fixed: true},
+			inProject, ofPayer, {as: "asset", fixed: true},
 			{field: "most", label: "Monthly budget", help: "An amount, or unlimited.", kind: amountKind},
 			{field: "end_unix_nanos", label: "Last day", help: "In UTC. Leave it empty for no end. It must be before the first day of any later payer of the same resources.", inclusive: true, optional: true},
 		},
-		current: currentPayer, facts: changedPayerFacts, complete: completeChangedPayer, send: sendChangedPayer,
+		current: currentPayer, facts: changedPayerFacts, send: sendChangedPayer,
 		done: "Changed the payer.", answer: changedPayerAnswer, next: toProject,
 	},
 	"end-payer": {
-		title: "End a payer of {project}", call: pb.Project_SetPayer_FullMethodName, allowed: requires("Admin", "project"), facts: payerFacts,
-		intro:  "Without resources, this ends all of the project's own payers, including those that have not started.",
-		inputs: []input{inProject, paidResources}, button: "End payer",
-		prepare: func(_ *visit, m proto.Message) error {
-			req := m.(*pb.SetPayerRequest)
-			req.KeepOthers = len(req.Resources) > 0
+		title: "End a payer of {project}", call: pb.Project_ChangePayer_FullMethodName, allowed: requires("Admin", "project"), button: "End payer",
+		inputs: []input{inProject, ofPayer}, facts: changedPayerFacts,
+		prepare: func(_ *visit, req proto.Message) error {
+			req.(*pb.ChangePayerRequest).EndNow = true
 			return nil
 		},
 		warning: "From now on, usage that no allocation or other payer covers stays unpaid, and new jobs may wait for funds. " +
 			"Usage from before the end can still be charged to the payer.",
-		answer: endedPayerAnswer, next: toProject,
+		detour: wrongPayerDetour, answer: endedPayerAnswer("Ended"), next: toProject,
+	},
+	"remove-payer": {
+		title: "Remove a payer of {project}", call: pb.Project_ChangePayer_FullMethodName, allowed: requires("Admin", "project"), button: "Remove payer",
+		inputs: []input{inProject, ofPayer}, facts: changedPayerFacts,
+		prepare: func(_ *visit, req proto.Message) error {
+			req.(*pb.ChangePayerRequest).Remove = true
+			return nil
+		},
+		warning: "This payer has not started, and will never pay. A payer that ends when this one starts keeps its last day.",
+		answer:  endedPayerAnswer("Removed"), next: toProject,
 	},
 	"set-cap": {
 		title: "Set a spending cap in {project}", call: pb.Usage_SetMemberCap_FullMethodName, allowed: requires("Admin", "project"),
@@ -86,8 +94,9 @@ var fundsActions = map[string]action{
 		warning: "Any member can then spend all of the project's funds.",
 		done:    "Removed the caps.", next: toProject,
 	},
+	"move-charges":   moveCharges,
 	"change-account": editAccount,
-}
+})
 
 // currentCap returns the default cap or, if the form names a member, that member's. It is empty without caps.
 func currentCap(v *visit, vs values) (values, error) {

@@ -18,7 +18,9 @@ var linkTarget = regexp.MustCompile(`<a((?: class="[^"]*")?) href="(/[^"]*)"`)
 const hiddenName = "/~hidden"
 
 // finishPage completes a rendered page for its reader.
-func (v *visit) finishPage(page string) string { return v.unlinkClosedPages(v.fillNames(page)) }
+func (v *visit) finishPage(page string) string {
+	return v.unlinkClosedPages(v.nameAllocationLinks(v.fillNames(page)))
+}
 
 // unlinkClosedPages turns the links that the user could not open into text.
 func (v *visit) unlinkClosedPages(page string) string {

@@ -96,7 +96,7 @@ func TestAMemberEndsTheLinkThatSheAskedFor(t *testing.T) {
 		form := ann.followLink(ann.get(rawAccess), "Stop sharing")
 		form.says(t, "!needs approval")
 		ann.submit(form).says(t, "Ended the public link to /drive/p/d/raw/.", "!Anyone with the link")
-		ann.submit(form).says(t, "Ended share")
+		ann.submit(form).says(t, "Ended the public link to /drive/p/d/raw/.")
 	})
 }
 

@@ -95,6 +95,6 @@ func TestARaisedBudgetPaysEarlierDebts(t *testing.T) {
 		admin.changePayer("most", "200", "end", typedDay(9)).says(t, "up to 200 EUR a month until "+shownDay(9), "next hourly payment", "!replaces")
 		c.settle("/project/p")
 		admin.get("/projects/p").says(t, "!owes")
-		admin.get("/do/end-payer?project=/project/p").says(t, "Usage from before the end can still be charged to the payer.")
+		admin.followLabelled(admin.get("/projects/p"), "End the payer").says(t, "Usage from before the end can still be charged to the payer.")
 	})
 }

@@ -183,7 +183,7 @@ func TestChangingAPayerChangesNothingElse(t *testing.T) {
 					typed = append(typed, value.(string))
 				}
 				form := admin.followLabelled(admin.get("/projects/p"), "Change the payer of all resources")
-				admin.saveEdited(form, typed...).says(t, "Paid in EUR from a , b")
+				admin.saveEdited(form, typed...).says(t, "a 30% , b 70%")
 
 				res, err := api.Project.Payers(ctx, &pb.PayersRequest{Project: "/project/p"})
 				days := func(nanos int64) int64 {
@@ -216,11 +216,11 @@ func TestAShortenedPayerDoesNotResume(t *testing.T) {
 		set("source", "pool", "most", "100").says(t, "as a payer")
 		set("source", "pool", "end", typedDay(9)).refusesField(t, "most", "monthly budget of 100.00 EUR")
 		project := set("source", "later", "start", typedDay(30))
-		project.says(t, "in EUR, for all resources, from "+shownDay(30))
+		project.says(t, "later pending unlimited EUR all resources from "+shownDay(30))
 		form := admin.followLabelled(project, "Change the payer of all resources")
 		set("source", "pool", "most", "200").refusesField(t, "replace", "would replace payer 2")
-		admin.saveEdited(form, "most", "200", "end", typedDay(9)).says(t, "200.00 EUR, for all resources, until "+shownDay(9), "!until "+shownDay(29))
-		admin.submit(admin.get("/do/end-payer?project=/project/p")).says(t, "Ended the payers /account/pool for all resources", "/account/later for all")
+		admin.saveEdited(form, "most", "200", "end", typedDay(9)).says(t, "200.00 EUR all resources from "+shownDay(0)+" until "+shownDay(9), "!until "+shownDay(29))
+		admin.submit(admin.followLabelled(project, "End the payer")).says(t, "Ended the payer /account/pool for all resources", "later pending")
 		outdated := admin.followLabelled(project, "Change the payer of all resources")
 		outdated.want(t, http.StatusNotFound, "has ended or been changed")
 		outdated.wantNo(t, `name="once"`)
@@ -261,12 +261,12 @@ func TestAPayerWithHiddenNames(t *testing.T) {
 
 		must(api.Permission.Deny(ctx, &pb.DenyPermissionRequest{Path: "/resource/lab", To: []string{"/user/manager"}, Operations: []string{"View"}}))
 		project := manager.get("/projects/p")
-		project.says(t, "Paid in USD", "!cannot pay for")
+		project.says(t, "dollars unlimited USD", "!cannot pay for")
 		project.wantNo(t, "/do/change-payer")
 
 		// The price of a hidden resource counts too.
 		must(api.Project.SetPayer(ctx, &pb.SetPayerRequest{Project: "/project/p", Accounts: []string{"/account/dollars"}, Resources: []string{"/resource"}}))
-		manager.get("/projects/p").says(t, "Paid in USD", "!cannot pay for")
+		manager.get("/projects/p").says(t, "dollars unlimited USD", "!cannot pay for")
 
 		must(api.Permission.Deny(ctx, &pb.DenyPermissionRequest{Path: "/account/dollars", To: []string{"/user/manager"}, Operations: []string{"View"}}))
 		manager.get("/projects/p").wantNo(t, "/do/change-payer")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	pb "acquired/proto/acquired/v1"
 )
@@ -48,7 +49,8 @@ func TestAPayerInTheConsoleDropsNothingUnasked(t *testing.T) {
 		set("source", "dollars", "most", "200", "keep_others", "on").want(t, http.StatusOK, "as a payer")
 		wantPayers("/account/dollars /resource budget=200.00", "/account/revenue-usd /resource/ports budget=")
 
-		admin.submit(admin.get("/do/end-payer?project=/project/p"), "resources", "ports").want(t, http.StatusOK, "Ended the payer")
+		time.Sleep(time.Second) // in virtual time, because a payer cannot end at its start
+		admin.submit(admin.followLabelled(admin.get("/projects/p"), "End the payer of ports")).want(t, http.StatusOK, "Ended the payer")
 		set("source", "dollars", "most", "unlimited", "end", "2099-12-31").want(t, http.StatusOK, "as a payer")
 		wantPayers("/account/dollars /resource budget= ends")
 	})

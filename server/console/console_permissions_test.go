@@ -152,7 +152,7 @@ func TestGrantingAndRevokingInTheConsole(t *testing.T) {
 		revoke := admin.followLink(granted, "Revoke")
 		revoke.says(t, "Would lose access: 1.", "sam loses Read, Write")
 		admin.submit(revoke, "operations", "Write").says(t, "Revoked Write from sam. Lost access: sam.")
-		admin.read(admin.PostForm(console+"/do/grant-permission", checked)).says(t, "Granted", "!Gained") // the first form again
+		admin.read(admin.PostForm(console+"/do/grant-permission", checked)).says(t, "Granted Read, Write to sam") // the first form again
 		wantAllowed(t, cluster, "/user/sam", "Write", "/data/lab", false)
 		wantAllowed(t, cluster, "/user/sam", "Read", "/data/lab", true)
 

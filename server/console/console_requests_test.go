@@ -105,7 +105,7 @@ func TestAPriceThatAnAnnouncedVersionWouldUndoIsRefused(t *testing.T) {
 		}
 		admin := logIn(t, cluster, "/user/admin")
 		form := admin.get("/do/change-price?resource=/resource/hpc&plan=basic&metric=cpu&asset=EUR")
-		admin.submit(form, "price", "2 EUR per hour").want(t, 409, "version 2 of plan basic starts later")
+		admin.submit(form, "price", "2 EUR per hour").want(t, 409, "scheduled for 2 Oct 2096 would undo this change")
 		admin.submit(form, "price", "3 EUR per hour", "from", "2097-01-01").want(t, 200, "It applies from 1 Jan 2097")
 		res, err := c.Usage.Plans(t.Context(), &pb.PlansRequest{Resource: "/resource/hpc"})
 		var got []string

@@ -25,7 +25,7 @@ func TestNewResourceOpensItsPoolAtADirectory(t *testing.T) {
 		cluster, admin := startOffice(t)
 		ledger, must := cluster.Operator().Ledger, check(t)
 		must(ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: "/account/centre/pool/hpc/old", Asset: "EUR"}))
-		admin.newResource("hpc", "slurm", "asset", "SU").want(t, 200, "Created")
+		admin.newResource("hpc", "slurm", "asset", "SU", "new-asset", "on").want(t, 200, "Created")
 		must(ledger.Account(t.Context(), &pb.AccountRequest{Path: "/account/centre/pool/hpc"}))
 	})
 }

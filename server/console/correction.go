@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -18,13 +19,35 @@ import (
 // previewInput is the name of the Preview button.
 const previewInput = "preview"
 
-// CanPreview reports whether the form corrects charges or changes access, and its user may do so.
+// CanPreview reports whether the form has a preview, and its user may make the change.
 func (f *form) CanPreview() bool {
-	return !f.Request && (correction.NewResponse(f.call) != nil || f.changesAccess())
+	return !f.Request && (correction.NewResponse(f.call) != nil || f.changesAccess() || f.previewsFacts && f.hasVisibleControls())
+}
+
+func (f *form) hasVisibleControls() bool {
+	return slices.ContainsFunc(f.Controls, func(c control) bool { return c.Type != "hidden" })
+}
+
+// addFirstPreview adds the preview with which a form opens. The form also works without one.
+func (f *form) addFirstPreview(v *visit) {
+	if f.firstPreview == nil || f.Request {
+		return
+	}
+	shown := values{}
+	for _, c := range f.Controls {
+		shown[c.Name] = c.Value
+	}
+	if res, err := f.firstPreview(v, shown); err == nil {
+		f.Preview = &correctionTable{Summary: correction.Summarize(res)}
+	}
 }
 
 // showPreview shows the form again, with what submitting it would do.
 func (f *form) showPreview(v *visit, req proto.Message) (err error) {
+	if f.previewsFacts {
+		f.Hint = "This is a preview. Nothing has been changed yet."
+		return f.show(v, http.StatusOK)
+	}
 	if f.changesAccess() {
 		if f.AccessPreview, err = v.previewAccess(req, false); err != nil {
 			return err

@@ -10,13 +10,14 @@
 //   - Logins and sessions: session.go, login_cookie.go, sso.go, oauth.go, device.go, codes.go, terms.go.
 //   - The form framework: form*.go, filter*.go, field_refusal.go, person_input.go, transaction.go,
 //     warnings.go, correction.go, access_preview.go.
-//   - Form definitions: actions*.go, new_account.go, account_edit.go, new_resource.go.
+//   - Form definitions: actions*.go, new_account.go, account_edit.go, account_state.go, new_resource.go,
+//     currency.go, move_charges.go.
 //   - Home page and cluster status: home*.go, health.go, cluster.go.
 //   - Users and permissions: me.go, users.go, tree*.go, holders.go, permissions.go, review.go, audit.go.
 //   - Projects and quotas: projects.go, project_fields.go, project_department.go, members.go,
 //     class.go, invitation.go, project_review.go, claims.go.
 //   - Requests for approval: request*.go, pools.go.
-//   - Accounts and allocations: accounts.go, allocations.go, funding.go, payers.go, standing.go.
+//   - Accounts and allocations: accounts.go, allocation*.go, funding.go, payers.go, standing.go.
 //   - Usage and billing: usage*.go, price*.go, spending.go, project_statement.go, statement_csv.go,
 //     statement_mail.go, monthly_file.go.
 //   - Jobs: job*.go.

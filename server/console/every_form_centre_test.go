@@ -35,6 +35,8 @@ var formSamples = map[string]string{
 	"leave-project.principal": "/user/admin", "remove-deputy.principal": "/user/bo", "remove-project.project": "/project/old",
 	"unarchive-project.project": "/project/old", "archive-project.project": "/project/old", "renew-allocation.end": "2005-12-31",
 	"summary": "We worked.", "project_review_months": "6", "mail-statements.month": "1999-10",
+	"first-month": "2000-01", "charged-month": "2000-01", "correct-price.version": "0", "close-account.account": "/account/spare",
+	"freeze-account.account": "/account/spare", "remove-resource.resource": "/resource/spare", "remove-payer.id": "2",
 	"change-account.overdraft": "90,000",
 	"refund-slurm-job.run":     "5000-1", "undo-slurm-refund.run": "5000-1", "request-project.source": "/account/centre/pool/hpc",
 }
@@ -84,7 +86,7 @@ func (c *filledCentre) fillMoney(t *testing.T) {
 	for _, operation := range []string{"Read", "Write", "Admin", "Spend", "UseRole", "ApplyRole", "Share", "Publish"} {
 		must(api.Permission.Grant(ctx, &pb.GrantPermissionRequest{Path: "/", Operations: []string{operation}, To: []string{"/user/admin"}}))
 	}
-	for _, account := range []string{"/account/grant", "/account/revenue"} {
+	for _, account := range []string{"/account/grant", "/account/revenue", "/account/spare"} {
 		must(api.Ledger.OpenAccount(ctx, &pb.OpenAccountRequest{Path: account, Asset: "EUR", Overdraft: "unlimited"}))
 	}
 	c.admin.newResource("hpc", "slurm").want(t, http.StatusOK, "Created")
@@ -94,9 +96,14 @@ func (c *filledCentre) fillMoney(t *testing.T) {
 	}))
 	must(api.Allocation.Grant(ctx, &pb.GrantAllocationRequest{Project: "/project/p", Source: "/account/grant", Amount: "9000", EndUnixNanos: inDays(300)}))
 	must(api.Project.SetPayer(ctx, &pb.SetPayerRequest{Project: "/project/p", Accounts: []string{"/account/grant"}, Resources: []string{"/resource"}, Most: "700"}))
+	must(api.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: "/resource/spare"}))
+	must(api.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: "/resource/planned"}))
+	must(api.Project.SetPayer(ctx, &pb.SetPayerRequest{
+		Project: "/project/p", Accounts: []string{"/account/spare"}, Resources: []string{"/resource/planned"},
+		StartUnixNanos: inDays(3000), KeepOthers: true,
+	}))
 	must(api.Usage.SetMemberCap(ctx, &pb.SetMemberCapRequest{Project: "/project/p", Member: "/user/ann", Amount: "800", Asset: "EUR"}))
 	must(api.Claim.SetLimit(ctx, &pb.SetLimitRequest{Project: "/project/p", Resource: "/resource/ports", Total: "8"}))
-	must(api.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: "/resource/planned"}))
 	for i, start := range []int64{0, inDays(30)} {
 		price := &pb.PriceChange{Price: fmt.Sprint(i+3, " EUR per hour"), Metric: "seconds"}
 		must(api.Usage.SetPrice(ctx, &pb.SetPriceRequest{Resource: "/resource/planned", Revenue: "/account/revenue", FromUnixNanos: start, Prices: []*pb.PriceChange{price}}))
@@ -217,7 +224,7 @@ func (c *filledCentre) addressOf(form web.DeclaredForm) string {
 		_, isOwn := formSamples[form.Name+"."+name]
 		if isOwn || !best.Has(name) {
 			sample, _ := formSample(form.Name, name)
-			if name == "id" {
+			if name == "id" && !isOwn {
 				sample = c.job
 			}
 			best.Set(name, sample)

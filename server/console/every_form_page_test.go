@@ -211,10 +211,10 @@ func (p page) messages(t testing.TB) (messages []string) {
 var (
 	// A message may suggest a whole command for something that the console cannot do.
 	wholeCommand = regexp.MustCompile(`acquired [a-z]+ .*`)
-	notForPeople = regexp.MustCompile(`\b\d{18,19}\b|\d\dT\d\d:\d\d|unix_nanos|[ (]--[a-z]`)
+	notForPeople = regexp.MustCompile(`\b\d{18,19}\b|\d\dT\d\d:\d\d|unix_nanos|[ (]--[a-z]|(?i:\b(leaf|clauses?|backers?)\b)|plan basic|keep others`)
 )
 
-// wantPlainMessages checks that no message of the page has a raw instant or a flag.
+// wantPlainMessages checks that no message of the page has a raw instant, a flag or an internal word.
 func (p page) wantPlainMessages(t testing.TB) {
 	t.Helper()
 	for _, message := range p.messages(t) {

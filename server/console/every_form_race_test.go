@@ -25,6 +25,7 @@ var formRivals = map[string]rival{
 	"reduce-allocation":   {form: "increase-allocation"},
 	"set-payer":           {form: "change-payer", mine: []string{"most", "77", "end", ""}},
 	"end-payer":           {form: "change-payer"},
+	"set-tiers":           {form: "change-price", mine: []string{"free", "5 core-hours", "from", "2000-06-01"}},
 	"remove-cap":          {form: "set-cap"},
 	"withdraw-prices":     {form: "change-future-price"},
 	"remove-member":       {form: "change-member"},
@@ -52,15 +53,16 @@ var formsThatLoseNothing = map[string][]string{
 	"it removes what it names, in whatever state that is": {
 		"revoke-role", "revoke-access-key", "remove-ssh-key", "revoke-invitation", "revoke-permission", "remove-denial", "end-share",
 		"remove-file", "remove-caps", "cancel-job", "cancel-allocation", "discard-usage", "leave-project", "log-out-user", "reset-two-factor",
+		"remove-payer", "remove-resource", "close-account",
 	},
 	"it switches one thing on or off": {
-		"add-deputy", "remove-deputy", "archive-project", "unarchive-project", "disable-user",
+		"add-deputy", "remove-deputy", "archive-project", "unarchive-project", "disable-user", "freeze-account", "unfreeze-account",
 	},
 	"it is refused if the members have changed, or if there is a recent review": {"review-project"},
 	"it moves money, which the API checks against what is left": {
-		"pay-debts", "give-credit", "undo-credit", "prepay-drive", "refund-job", "refund-slurm-job", "undo-slurm-refund",
+		"pay-debts", "give-credit", "undo-credit", "prepay-drive", "refund-job", "refund-slurm-job", "undo-slurm-refund", "move-charges",
 	},
-	"it sets a value that it has not read":                                 {"set-password", "add-price", "ask-for-project-review", "waive-project-review"},
+	"it sets a value that it has not read":                                 {"set-password", "add-price", "correct-price", "ask-for-project-review", "waive-project-review"},
 	"it changes no setting":                                                {"invitation-link", "lend-key", "retry-job", "retry-usage", "mail-statements"},
 	"it needs a disabled user: see TestEnablingDoesNotUndoALaterDisabling": {"enable-user", "unlock-user"},
 	"the fixture has no renewal: see TestARenewalLinkIsNotOverwritten":     {"link-allocation"},

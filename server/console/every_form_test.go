@@ -113,7 +113,7 @@ func TestEveryRefusedFormComesBack(t *testing.T) {
 	})
 }
 
-var removingAction = regexp.MustCompile(`^/do/(archive|cancel|deny|disable|discard|end|leave|log-out|remove|reset|revoke)-`)
+var removingAction = regexp.MustCompile(`^/do/(archive|cancel|close|deny|disable|discard|end|leave|log-out|remove|reset|revoke)-`)
 
 // takesAway returns 1 for a form that removes what other forms need, and otherwise 0.
 func takesAway(f shownForm) int {
@@ -143,6 +143,7 @@ var notEditForms = map[string]string{
 	"link-allocation":     "the allocation of the fixture renews none",
 	"set-payer":           "change-payer edits one",
 	"set-quota":           "change-quota edits one",
+	"set-tiers":           "it shows the stored discounts, and says that it replaces them",
 	"prepay-drive":        "it buys another term",
 
 	"ask-for-project-review": "it sets a new deadline",

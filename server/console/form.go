@@ -165,6 +165,7 @@ func showForm(v *visit) error {
 		f.Request, f.Tentative = !allowed, !allowed
 	}
 	f.previewIfComplete(v)
+	f.addFirstPreview(v)
 	return f.show(v, http.StatusOK)
 }
 

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"acquired/proto/api"
+	"acquired/server/shared/frontend/correction"
 )
 
 // This file is the core of the form framework. An action declares a form, and a form is one user's copy of it. A visit
@@ -43,6 +44,10 @@ type action struct {
 	safer string
 	// facts returns the current state of what the action affects.
 	facts func(*visit, values) ([]field, error)
+	// previewsFacts offers a Preview button, because the facts depend on what the user types.
+	previewsFacts bool
+	// firstPreview returns the preview with which the form of a correction opens, from the values that it shows.
+	firstPreview func(*visit, values) (correction.Response, error)
 	// allowed reports whether the user may make the call, and so chooses between the buttons Save and Request. If it is
 	// nil, the form shows Save. The API still decides: if it denies a Save, the form comes back with Request.
 	allowed func(*visit, values) (bool, error)
@@ -62,6 +67,8 @@ type action struct {
 	// done confirms the action, on the page whose address next returns.
 	done string
 	next func(values) string
+	// nextAfter returns the page of something that the call has created, or "" for next.
+	nextAfter func(res proto.Message) string
 	// secrets extracts the values that the response reveals only once. They are shown instead of the next page.
 	secrets func(*visit, proto.Message) ([]field, error)
 }

@@ -103,10 +103,23 @@ var quotaKind = &kind{
 		if err != nil && !isHidden(err) {
 			return "", err
 		}
+		if err := requireSizeUnit(counts, typed); err != nil {
+			return "", err
+		}
 		return counts.ParseLimit(typed)
 	},
 	say: func(v *visit, vs values, limit string) string {
 		counts, _ := v.unitOf(vs["resource"]) // the number will do
 		return counts.FormatLimit(limit)
 	},
+}
+
+// requireSizeUnit refuses a size that is only a number, because 5 typed over "20 TiB" does not mean 5 bytes.
+func requireSizeUnit(counts unit.Unit, typed string) error {
+	_, notASize := counts.Parse("1 TiB")
+	isBareNumber := strings.Trim(typed, "0123456789., ") == ""
+	if notASize != nil || !isBareNumber || isZero(typed) {
+		return nil
+	}
+	return fault.Invalid.New("%[1]s needs a unit, such as %[1]s GiB or %[1]s TiB", strings.TrimSpace(typed))
 }

@@ -51,6 +51,14 @@ func checkDayOrder(first, last string) error {
 // blame shows an error beside the control that most likely caused it, or above the form if no control matches.
 func (f *form) blame(refusal *fault.Fault) {
 	message := fault.Message(fault.WithoutStep(refusal))
+	for _, in := range f.inputs {
+		if in.inclusive {
+			message = withLastDay(message, f.values[in.name()])
+		}
+	}
+	if plan := f.values["plan"]; plan != "" { // pages call it a price list
+		message = strings.ReplaceAll(message, "plan "+plan+" ", "the price list "+fault.Quote(plan)+" ")
+	}
 	message = unlinkCommand.ReplaceAllString(message, `"Change what it renews" on the project's page`)
 	if f.Request && refusal.Details["field"] == "reason" {
 		f.Reason.Refusal = message
@@ -63,6 +71,15 @@ func (f *form) blame(refusal *fault.Fault) {
 		}
 	}
 	*shownAt = message
+}
+
+// withLastDay puts a typed last day in place of the instant that was sent for it, which is the start of the next day.
+func withLastDay(message, typed string) string {
+	end, err := parseDate(typed, 24*time.Hour)
+	if err != nil || end == 0 {
+		return message
+	}
+	return strings.Replace(message, at(end, time.RFC3339), lastDay(end), 1)
 }
 
 // A clue suggests that an input has caused a refusal. A greater one is stronger. It only decides where the message is

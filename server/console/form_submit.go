@@ -151,13 +151,21 @@ func (f *form) submit(v *visit) error {
 	}
 	done := f.sayDone(v, result)
 	if f.secrets == nil {
-		return v.confirmWith(done, append(result.warnings, warningsIn(res)...), f.next(f.values))
+		return v.confirmWith(done, append(result.warnings, warningsIn(res)...), f.pageAfter(res))
 	}
 	secrets, err := f.secrets(v, res)
 	if err != nil {
 		return err
 	}
 	return v.show("secrets", f.say(v, f.title), "", secretsPage{done, secrets, f.Back})
+}
+
+// pageAfter returns the address of the page that confirms a response.
+func (f *form) pageAfter(res proto.Message) string {
+	if f.nextAfter == nil {
+		return f.next(f.values)
+	}
+	return cmp.Or(f.nextAfter(res), f.next(f.values))
 }
 
 func (f *form) sayDone(v *visit, result confirmation) string {
@@ -257,6 +265,7 @@ func (f *form) ask(v *visit, req proto.Message) (err error) {
 // the same values. Passwords are left out, because request ids appear in the audit log. The context also has the
 // form's precondition.
 func (v *visit) once() context.Context {
+	v.keepAnswer()
 	ctx := v.Context()
 	if v.unchanged.Since != 0 {
 		ctx = metadata.AppendToOutgoingContext(ctx, call.HeaderUnchangedSince, v.unchanged.Header())

@@ -28,10 +28,7 @@ var jobActions = map[string]action{
 		warning: "Its progress is lost, and the time used so far is still charged. Cancelling an array cancels all its tasks.",
 		done:    "The job is cancelled, unless it had already ended.", answer: cancelJobAnswer, next: toJob,
 	},
-	"retry-job": {
-		title: "Run job {id} again", call: pb.Job_Retry_FullMethodName, inputs: []input{ofJob}, facts: jobFacts, button: "Retry job", prepare: retryTasks,
-		done: "The job is queued again.", answer: retryJobAnswer, next: toJob,
-	},
+	"retry-job": retryJob,
 }
 
 // cancelJobAnswer describes the job after the call, which also succeeds for a job that has ended, and does not say so.
@@ -48,14 +45,6 @@ func cancelJobAnswer(v *visit, vs values, _ proto.Message) (done string, warning
 		return fmt.Sprintf("The array has ended, with %d of its tasks cancelled.", j.Tasks.Cancelled), nil
 	}
 	return "Nothing was cancelled: the job had already " + j.Outcome + ".", nil
-}
-
-func retryJobAnswer(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
-	j, _ := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: vs["id"]}) // the job's page reports an error
-	if j.GetTasks() != nil {
-		return "The tasks that did not succeed are queued again.", nil
-	}
-	return "", nil
 }
 
 // warnOfDiscardedResults warns if cancelling would discard results that the job could not store. It links to the job's
@@ -84,40 +73,6 @@ func (v *visit) hasUnstoredResults(id string) bool {
 		affected = append(affected, tasks...)
 	}
 	return slices.ContainsFunc(affected, func(j *pb.JobDescription) bool { return j.GetDiscardUnixNanos() != 0 })
-}
-
-// retryTasks rewrites a request to retry a job array, so that it names the array's unsuccessful tasks instead.
-func retryTasks(v *visit, m proto.Message) error {
-	req := m.(*pb.RetryJobsRequest)
-	j, err := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: req.Ids[0]})
-	if err != nil || j.Tasks == nil {
-		return err
-	}
-	// An array that never created a task is retried as a whole.
-	if j.State == "ended" && j.StartedUnixNanos == 0 {
-		if tasks, err := v.job.List(v.Context(), &pb.JobsRequest{Array: j.Id, Limit: 1}); err != nil || len(tasks.Jobs) == 0 {
-			return err
-		}
-	}
-	want := unsuccessful(j.Tasks)
-	if want == 0 || want > maxItems {
-		return fault.Conflict.New(`array %s has %d tasks to retry, but the console can retry only 1 to %d: "acquired job retry" has no limit`, j.Id, want, maxItems)
-	}
-	req.Ids = nil
-	// These are all outcomes except "succeeded".
-	for _, outcome := range jobOutcomes[1:] {
-		tasks, err := fetchAll("tasks", v.jobsOf(&pb.JobsRequest{Array: j.Id, Outcome: outcome}))
-		if err != nil {
-			return err
-		}
-		for _, task := range tasks {
-			req.Ids = append(req.Ids, task.Id)
-		}
-	}
-	if uint64(len(req.Ids)) < want {
-		return fault.Conflict.New("some tasks of array %s were never created or are no longer kept: retry the others one by one, or submit the array again", j.Id)
-	}
-	return nil
 }
 
 func unsuccessful(t *pb.JobTasks) uint64 { return t.GetFailed() + t.GetCancelled() + t.GetExpired() }

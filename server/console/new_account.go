@@ -1,9 +1,6 @@
 package console
 
 import (
-	"errors"
-	"strings"
-
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
@@ -19,7 +16,8 @@ var newAccount = action{
 	intro: "An account stands for a grant or a department's budget. Set it as a payer on a project's page.",
 	inputs: []input{
 		{field: "path", as: "account", label: "Name", help: "Such as physics/erc-101. It cannot be changed.", under: "/account", creates: true},
-		{field: "asset", label: "Currency", help: "That of the prices it will pay.", suggest: suggestAssets, kind: &kind{read: readAsset}},
+		{field: "asset", label: "Currency", help: "That of the prices it will pay.", suggest: suggestAssets, kind: currencyKind},
+		newCurrencyInput,
 		{
 			field: "overdraft", label: "Overdraft", help: "How much it can pay without a deposit: the amount of the grant, or unlimited.",
 			kind: &kind{read: amountKind.read}, // the label has no currency, because the user can still change that
@@ -34,42 +32,28 @@ var newAccount = action{
 	done:    "Opened {account}.", next: to("/accounts/"),
 }
 
-// suggestAssets returns the currencies of the accounts that the user can read. The API cannot list all currencies.
-func suggestAssets(v *visit) (assets []string, _ error) {
-	totals, _ := v.ledger.RollUp(v.Context(), &pb.RollUpRequest{Under: "/account"}) // an error only drops the suggestions
-	for _, total := range totals.GetAssets() {
-		assets = append(assets, total.Asset)
-	}
-	return assets, nil
-}
-
-// readAsset returns the code of an existing currency. Codes have no lower-case letters.
-func readAsset(v *visit, _ values, typed string) (string, error) {
-	code := strings.ToUpper(typed)
-	_, err := v.ledger.Asset(v.Context(), &pb.AssetRequest{Code: code})
-	if !errors.Is(err, fault.NotFound) {
-		return code, err
-	}
-	hint := `create it with "acquired ledger create-asset"`
-	if assets, _ := suggestAssets(v); len(assets) > 0 {
-		hint = "existing accounts use " + strings.Join(assets, ", ")
-	}
-	return code, fault.NotFound.New("the currency %s does not exist: %s", fault.Quote(code), hint)
-}
-
-// openAccount opens the account together with its cost code and permissions.
+// openAccount opens the account together with its currency, cost code and permissions.
 func openAccount(v *visit, vs values, req proto.Message) (confirmation, error) {
-	account, changes := req.(*pb.OpenAccountRequest), accountAnnotations(vs)
-	if len(changes) == 0 {
+	account, changes, currency := req.(*pb.OpenAccountRequest), accountAnnotations(vs), chosenCurrencyOf(vs)
+	isNewCurrency, err := currency.isMissing(v)
+	if err != nil {
+		return confirmation{}, err
+	}
+	if len(changes) == 0 && !isNewCurrency {
 		_, err := v.ledger.OpenAccount(v.once(), account)
 		return confirmation{}, err
 	}
-	if err := v.checkAccountAnnotations(vs); err != nil {
-		return confirmation{}, err
-	}
 	tx := client.NewTransaction(v.Caller)
+	if isNewCurrency {
+		currency.createIn(v, tx)
+	}
 	_, _ = tx.Ledger.OpenAccount(v.Context(), account)
-	_, _ = tx.Acl.Change(v.Context(), &pb.ChangeRequest{Changes: changes})
+	if len(changes) > 0 {
+		if err := v.checkAccountAnnotations(vs); err != nil {
+			return confirmation{}, err
+		}
+		_, _ = tx.Acl.Change(v.Context(), &pb.ChangeRequest{Changes: changes})
+	}
 	return confirmation{}, v.commit(tx)
 }
 

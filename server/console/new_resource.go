@@ -3,6 +3,7 @@ package console
 import (
 	"errors"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -32,11 +33,42 @@ var newResource = action{
 			}, nil
 		}},
 		{as: "price", label: "Price", help: "Of one core-hour or unit."},
-		{as: "asset", label: "Currency", help: "Such as EUR, or SU for service units. A new one gets two decimals."},
+		{as: "asset", label: "Currency", help: "Such as EUR, or SU for service units.", suggest: suggestAssets, kind: currencyKind},
+		newCurrencyInput,
 		{as: "weight", label: "Slurm's billing for one core", help: "The CPU weight in TRESBillingWeights. The default is 1.", optional: true},
 	},
-	initial: func(*visit, values) (values, error) { return values{"price": "1", "asset": "SU"}, nil },
-	done:    "Created {resource}.", next: toResource,
+	initial: resourceDefaults, done: "Created {resource}.", next: toResource,
+}
+
+var removeResource = action{
+	title: "Remove {resource}", call: pb.Claim_RemoveResource_FullMethodName, allowed: requires("Admin", "resource"), button: "Remove resource",
+	inputs: []input{{field: "path", as: "resource", fixed: true}}, facts: removedResourceFacts,
+	warning: "This cannot be undone. It deletes the resource's prices and quotas, and takes it out of every payer. Its bills stay. " +
+		"A resource that is still in use is not removed.",
+	done: "Removed {resource}.", next: to("/claims/"),
+}
+
+// removedResourceFacts names the pools that applicants could still choose.
+func removedResourceFacts(v *visit, vs values) (facts []field, _ error) {
+	pools, err := v.poolsFor(vs["resource"])
+	for _, pool := range pools {
+		if slices.Equal(pool.Resources, []string{vs["resource"]}) {
+			facts = append(facts, field{"Pool", pool.Account + " stays. Close it under Accounts, so that applicants cannot choose it."})
+		}
+	}
+	return facts, err
+}
+
+// resourceDefaults proposes a currency that the centre uses or, in an empty centre, to create service units.
+func resourceDefaults(v *visit, _ values) (values, error) {
+	assets, err := suggestAssets(v)
+	switch {
+	case len(assets) == 0:
+		return values{"price": "1", "asset": "SU", newCurrencyInput.name(): "on"}, err
+	case len(assets) == 1:
+		return values{"price": "1", "asset": assets[0]}, err
+	}
+	return values{"price": "1"}, err
 }
 
 // createResource creates the resource. It validates as much as possible first, so that an error appears beside the
@@ -70,6 +102,10 @@ func createResource(v *visit, vs values, req proto.Message) (confirmation, error
 	if err := v.checkNewResource(r, policy); err != nil {
 		return confirmation{}, err
 	}
+	// Provisioning creates a missing currency.
+	if _, err := chosenCurrencyOf(vs).isMissing(v); err != nil {
+		return confirmation{}, err
+	}
 	if err := v.provisionResource(r); err != nil {
 		return confirmation{}, err
 	}
@@ -78,7 +114,7 @@ func createResource(v *visit, vs values, req proto.Message) (confirmation, error
 		warnings = append(warnings, "applicants cannot choose the new pool "+r.Pool+", because "+policy.Pools+" is a pool itself and not a directory")
 	}
 	if vs["kind"] == "queue" {
-		warnings = append(warnings, "jobs also need a queue that uses this resource and the plan "+r.Preview.Plan+": create one with acquired queue create")
+		warnings = append(warnings, "jobs also need a queue that uses this resource and its price list "+fault.Quote(r.Preview.Plan)+": create one with acquired queue create")
 	}
 	return confirmation{done: "Created " + vs["resource"] + ". " + r.Preview.Prices[0].Example + ".", warnings: warnings}, nil
 }
@@ -144,6 +180,9 @@ func (v *visit) checkNewResource(r *provision.Resource, policy *pb.RequestPolicy
 	}
 	if err == nil && revenue.Asset != r.Asset() {
 		return fault.Exists.New("the account %s already exists in %s: choose that currency or another name", account, revenue.Asset).With("field", "asset")
+	}
+	if pool, _ := v.ledger.Account(v.Context(), &pb.AccountRequest{Path: r.Pool}); pool.GetState() == "closed" {
+		return fault.Exists.New("the pool %s is closed: choose another name", r.Pool).With("field", "resource")
 	}
 	return r.CheckPool(policy)
 }

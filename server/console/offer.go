@@ -47,6 +47,11 @@ type unfundedCustomer struct {
 	State fundsState
 }
 
+// HasPlans reports whether the resource has several plans, so that a queue must say which it uses.
+func (o offer) HasPlans() bool {
+	return slices.ContainsFunc(o.Prices, func(price offeredPrice) bool { return price.ShowsPlan })
+}
+
 // offeredPrice is a row of the price list. Its Projects is left empty if all of the user's projects pay this price.
 type offeredPrice struct {
 	priceRow

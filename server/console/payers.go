@@ -24,13 +24,81 @@ type payerView struct{ *pb.Payer }
 // IsFuture reports whether the payer has yet to start.
 func (p payerView) IsFuture() bool { return p.FromUnixNanos > time.Now().UnixNano() }
 
-// ChangeAddress returns the address of the form that changes the payer. It is empty if the user cannot see all of the
-// payer's accounts and resources, which a change requires.
-func (p payerView) ChangeAddress() string {
-	if slices.ContainsFunc(slices.Concat(p.Accounts, p.Resources), isHiddenName) {
-		return ""
+// HasEnded reports whether the payer's period is over.
+func (p payerView) HasEnded() bool {
+	return p.UntilUnixNanos != 0 && p.UntilUnixNanos <= time.Now().UnixNano()
+}
+
+// IsVisible reports whether the user can see all of the payer's accounts and resources, which a change requires.
+func (p payerView) IsVisible() bool {
+	return !slices.ContainsFunc(slices.Concat(p.Accounts, p.Resources), isHiddenName)
+}
+
+// Label tells the payer from the project's others, for a screen reader.
+func (p payerView) Label() string {
+	return "the payer of " + resourceNames(p.Resources) + " from " + day(p.FromUnixNanos)
+}
+
+// Form returns the address of an action on the payer.
+func (p payerView) Form(action string) string {
+	return formAddress(action, "project", p.Project, "id", payerRef{p.Project, p.Id}.number(), "asset", p.Asset)
+}
+
+// ReplaceAddress returns the address of the form that gives the payer's days and resources to another account.
+func (p payerView) ReplaceAddress() string {
+	given := []string{"project", p.Project, "start", dateInput(p.FromUnixNanos), "most", money(p.Most, ""), "keep_others", "on"}
+	if !slices.Contains(p.Resources, "/resource") {
+		given = append(given, "resources", resourceNames(p.Resources))
 	}
-	return formAddress("change-payer", "project", p.Project, "id", strconv.FormatUint(uint64(p.Id), 10), "asset", p.Asset)
+	if p.UntilUnixNanos != 0 {
+		given = append(given, "end", dateInput(p.UntilUnixNanos-1))
+	}
+	return formAddress("set-payer", given...)
+}
+
+// maxEndedPayers limits the ended payers on a project's page.
+const maxEndedPayers = 10
+
+// endedPayers returns the project's own payers that have ended last.
+func (v *visit) endedPayers(project string) (ended []payerView, _ error) {
+	res, err := v.project.Payers(v.Context(), &pb.PayersRequest{Project: project, History: true})
+	for _, payer := range res.GetPayers() {
+		if view := (payerView{payer}); view.Project == project && view.HasEnded() {
+			ended = append(ended, view)
+		}
+	}
+	slices.SortStableFunc(ended, func(a, b payerView) int { return cmp.Compare(b.UntilUnixNanos, a.UntilUnixNanos) })
+	return ended[:min(len(ended), maxEndedPayers)], err
+}
+
+var ofPayer = input{field: "id", fixed: true}
+
+// A payerRef names one of a project's own payers.
+type payerRef struct {
+	project string
+	id      uint32
+}
+
+// payerRefOf returns the payer of a form. A malformed id names none.
+func payerRefOf(vs values) payerRef {
+	id, _ := strconv.ParseUint(vs[ofPayer.name()], 10, 32)
+	return payerRef{vs["project"], uint32(id)}
+}
+
+func (p payerRef) number() string { return strconv.FormatUint(uint64(p.id), 10) }
+
+// find returns the payer, unless it has ended.
+func (p payerRef) find(v *visit) (*pb.Payer, error) {
+	res, err := v.project.Payers(v.Context(), &pb.PayersRequest{Project: p.project})
+	if err != nil {
+		return nil, err
+	}
+	for _, payer := range res.Payers {
+		if payer.Project == p.project && payer.Id == p.id {
+			return payer, nil
+		}
+	}
+	return nil, outdated("this payer has ended or been changed: go back to see the current payers")
 }
 
 // maySetPayer requires Admin on the project, and Spend on the first account. The API checks the other accounts.
@@ -116,46 +184,56 @@ func sendPayer(v *visit, req proto.Message) (proto.Message, error) {
 	return res, aboutPayerInput(err)
 }
 
-func sendChangedPayer(v *visit, req proto.Message) (proto.Message, error) {
-	res, err := v.project.ChangePayer(v.once(), req.(*pb.ChangePayerRequest))
-	return res, aboutPayerInput(err)
+// A changedPayer is the response to a change, with what was true before it.
+type changedPayer struct {
+	*pb.ChangePayerResponse
+	hadDebt bool
 }
 
-func newPayerAnswer(v *visit, vs values, res proto.Message) (done string, warnings []string) {
-	warnings = warnOfReplacedPayers(res.(*pb.SetPayerResponse).Replaced)
-	from := day(res.(*pb.SetPayerResponse).FromUnixNanos)
-	done = "Set " + vs["source"] + " as a payer for " + sayProject(v, vs, vs["project"]) + ", from " + from + "."
-	return done, append(warnings, warnOfUnpriced(res.(*pb.SetPayerResponse).Payer)...)
+// sendChangedPayer reads the debt first, because a bill is no longer overdue once the new budget can pay it.
+func sendChangedPayer(v *visit, m proto.Message) (proto.Message, error) {
+	req := m.(*pb.ChangePayerRequest)
+	var changed changedPayer
+	// A failed lookup only shortens the answer.
+	if stored, _ := (payerRef{req.Project, req.Id}).find(v); stored != nil && req.Most != nil {
+		overdue, _ := v.overdueBills(req.Project)
+		changed.hadDebt = billing.PayableDebt(overdue, stored.Asset, stored.Resources) != ""
+	}
+	var err error
+	changed.ChangePayerResponse, err = v.project.ChangePayer(v.once(), req)
+	return changed, aboutPayerInput(err)
 }
 
-func endedPayerAnswer(_ *visit, _ values, res proto.Message) (done string, warnings []string) {
-	var ended []string
-	for _, payer := range res.(*pb.SetPayerResponse).Replaced {
-		ended = append(ended, strings.Join(payer.Accounts, ", ")+" for "+resourceNames(payer.Resources))
+func newPayerAnswer(v *visit, vs values, m proto.Message) (done string, warnings []string) {
+	res := m.(*pb.SetPayerResponse)
+	done = "Set " + vs["source"] + " as a payer for " + sayProject(v, vs, vs["project"]) + ", from " + day(res.FromUnixNanos) + "."
+	warnings = warnOfReplacedPayers(res.Replaced)
+	if isBackdated := vs["start"] != "" && res.FromUnixNanos <= time.Now().UnixNano(); isBackdated && len(res.Replaced) > 0 {
+		warnings = append(warnings, `no money has moved: to refund what the old payer has paid for these days, choose "Move paid charges"`)
 	}
-	if len(ended) > 1 {
-		return "Ended the payers " + strings.Join(ended, "; ") + ".", nil
-	}
-	return "Ended the payer " + strings.Join(ended, "") + ".", nil
+	return done, append(warnings, warnOfUnpriced(res.Payer)...)
 }
 
-// editedPayer returns the payer that ChangeAddress names.
-func (v *visit) editedPayer(vs values) (*pb.Payer, error) {
-	res, err := v.project.Payers(v.Context(), &pb.PayersRequest{Project: vs["project"]})
-	if err != nil {
-		return nil, err
+// endedPayerAnswer returns the answer of a form that ends or removes a payer.
+func endedPayerAnswer(verb string) func(*visit, values, proto.Message) (string, []string) {
+	return func(_ *visit, _ values, res proto.Message) (done string, warnings []string) {
+		payer := res.(*pb.ChangePayerResponse).Before
+		return verb + " the payer " + strings.Join(payer.GetAccounts(), ", ") + " for " + resourceNames(payer.GetResources()) + ".", nil
 	}
-	for _, p := range res.Payers {
-		if p.Project == vs["project"] && strconv.FormatUint(uint64(p.Id), 10) == vs["id"] {
-			return p, nil
-		}
+}
+
+// wrongPayerDetour leads from the form that ends a payer to the one that replaces it from its first day.
+func wrongPayerDetour(v *visit, vs values) *detour {
+	payer, _ := payerRefOf(vs).find(v) // the form's facts report an error
+	if payer == nil || !(payerView{payer}).IsVisible() {
+		return nil
 	}
-	return nil, outdated("this payer has ended or been changed: go back to see the current payers")
+	return &detour{"An ended payer still pays for its days. Was it set by mistake?", "Replace it from its first day", payerView{payer}.ReplaceAddress()}
 }
 
 // mayChangePayer is maySetPayer for the accounts of a stored payer.
 func mayChangePayer(v *visit, vs values) (bool, error) {
-	payer, err := v.editedPayer(vs)
+	payer, err := payerRefOf(vs).find(v)
 	if err != nil {
 		return false, err
 	}
@@ -163,7 +241,7 @@ func mayChangePayer(v *visit, vs values) (bool, error) {
 }
 
 func currentPayer(v *visit, vs values) (values, error) {
-	payer, err := v.editedPayer(vs)
+	payer, err := payerRefOf(vs).find(v)
 	if err != nil {
 		return nil, err
 	}
@@ -175,51 +253,33 @@ func currentPayer(v *visit, vs values) (values, error) {
 }
 
 func changedPayerFacts(v *visit, vs values) ([]field, error) {
-	payer, err := v.editedPayer(vs)
+	payer, err := payerRefOf(vs).find(v)
 	if err != nil {
 		return nil, err
 	}
 	return []field{{"Paid from", strings.Join(payer.Accounts, ", ")}, {"For", resourceNames(payer.Resources)}, {"First day", day(payer.FromUnixNanos)}}, nil
 }
 
-// storedDebtValue is where completeChangedPayer leaves the debt for changedPayerAnswer.
-const storedDebtValue = "stored debt"
-
-// completeChangedPayer adds the payer's id. It also reads the debt, because a bill is no longer overdue once the new
-// budget can pay it. A failed lookup only shortens the answer.
-func completeChangedPayer(v *visit, vs values, m proto.Message) error {
-	req := m.(*pb.ChangePayerRequest)
-	id, err := strconv.ParseUint(vs["id"], 10, 32)
-	if err != nil || id == 0 {
-		return fault.Invalid.New("the URL does not name a payer")
-	}
-	req.Id = uint32(id)
-	if req.Most == nil {
-		return nil
-	}
-	if stored, err := v.editedPayer(vs); err == nil {
-		overdue, _ := v.overdueBills(vs["project"])
-		vs[storedDebtValue] = billing.PayableDebt(overdue, stored.Asset, stored.Resources)
-	}
-	return nil
-}
-
 // changedPayerAnswer says what the payer pays now.
-func changedPayerAnswer(_ *visit, vs values, m proto.Message) (done string, warnings []string) {
-	res := m.(*pb.ChangePayerResponse)
+func changedPayerAnswer(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
+	res := m.(changedPayer)
 	payer := payerView{res.Payer}
 	done = strings.Join(payer.Accounts, ", ") + " now pays " + describeTerms(res.Payer) + "."
-	if isHigherBudget(payer.Most, res.Before.Most) && !payer.IsFuture() && vs[storedDebtValue] != "" {
+	if isHigherBudget(payer.Most, res.Before.Most) && !payer.IsFuture() && res.hadDebt {
 		done += " Debts that the old budget caused are paid with the next hourly payment (daily for closed months), as far as the funds go."
 	}
 	return done, warnOfUnpriced(res.Payer)
 }
 
-func describeTerms(p *pb.Payer) string {
-	text := "without a monthly limit"
-	if p.Most != "" {
-		text = "up to " + money(p.Most, p.Asset) + " a month"
+func describeBudget(most, asset string) string {
+	if most == "" || most == "unlimited" {
+		return "without a monthly limit"
 	}
+	return "up to " + money(most, asset) + " a month"
+}
+
+func describeTerms(p *pb.Payer) string {
+	text := describeBudget(p.Most, p.Asset)
 	if p.UntilUnixNanos != 0 {
 		text += " until " + lastDay(p.UntilUnixNanos)
 	}

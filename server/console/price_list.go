@@ -13,6 +13,8 @@ import (
 type priceList struct {
 	Rows       []priceRow
 	HasClasses bool
+	// HasPlans reports that the rows belong to several plans.
+	HasPlans bool
 }
 
 type priceRow struct {
@@ -27,6 +29,11 @@ func (r priceRow) IsFuture() bool {
 	return r.Plan.FromUnixNanos >= calendar.NextDay(time.Now().UnixNano())
 }
 
+// CorrectAddress returns the address of the form that corrects the price.
+func (r priceRow) CorrectAddress() string {
+	return priceRef{resource: r.Plan.Resource, plan: r.Plan.Name, metric: r.Metric.Name, asset: r.Asset, class: r.Class}.correctAddress(r.Plan)
+}
+
 // priceListOf returns the prices that are in force or announced. It is empty if the user may not see them.
 func (v *visit) priceListOf(resource string) (prices priceList, _ error) {
 	now := time.Now().UnixNano()
@@ -37,6 +44,7 @@ func (v *visit) priceListOf(resource string) (prices priceList, _ error) {
 	for _, listed := range pricing.List(versions, now) {
 		prices.Rows = append(prices.Rows, priceRow{Listed: listed, Unit: pricing.ChargedUnit(listed.Metric)})
 		prices.HasClasses = prices.HasClasses || listed.Class != ""
+		prices.HasPlans = prices.HasPlans || listed.Plan.Name != versions[0].Name
 	}
 	return prices, nil
 }

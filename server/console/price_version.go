@@ -48,19 +48,19 @@ type obstacle struct {
 }
 
 // An obstacleFinder returns the obstacle to editing versions[edited], or nil.
-type obstacleFinder func(versions []*pb.UsagePlan, edited int) *obstacle
+type obstacleFinder func(price priceRef, versions []*pb.UsagePlan, edited int) *obstacle
 
-// obstacleToChange returns the last version, because only that one can be changed.
-func obstacleToChange(versions []*pb.UsagePlan, edited int) *obstacle {
-	if edited == len(versions)-1 {
+// obstacleToChange returns the last version if the next one repeats the price, and so would undo a change.
+func obstacleToChange(price priceRef, versions []*pb.UsagePlan, edited int) *obstacle {
+	if edited == len(versions)-1 || price.amountIn(versions[edited+1]) != price.amountIn(versions[edited]) {
 		return nil
 	}
-	return &obstacle{versions[len(versions)-1], "This price cannot be changed while the plan has later prices."}
+	return &obstacle{versions[len(versions)-1], "This price cannot be changed while later prices repeat it."}
 }
 
 // obstacleToWithdrawal returns the last version that repeats a price which the edited one has changed. Each version
 // copies the prices that it does not change, so that price would take effect in spite of the withdrawal.
-func obstacleToWithdrawal(versions []*pb.UsagePlan, edited int) *obstacle {
+func obstacleToWithdrawal(_ priceRef, versions []*pb.UsagePlan, edited int) *obstacle {
 	var before []pricing.Listed
 	if edited > 0 {
 		before = pricesOf(versions[edited-1])
@@ -95,7 +95,7 @@ func (find obstacleFinder) detour(v *visit, vs values) *detour {
 	if err != nil { // the form's facts report it
 		return nil
 	}
-	o := find(versions, edited)
+	o := find(priceRefOf(vs), versions, edited)
 	if o == nil {
 		return nil
 	}
@@ -112,28 +112,18 @@ func currentPrice(v *visit, vs values) (values, error) {
 	if err != nil {
 		return nil, err
 	}
-	stored := values{scheduledPrices.name(): describeLaterPrices(versions[edited:], vs)}
-	if amount := amountIn(versions[edited], vs); amount != "" {
+	stored := values{scheduledPrices.name(): describeLaterPrices(versions[edited:], priceRefOf(vs))}
+	if amount := priceRefOf(vs).amountIn(versions[edited]); amount != "" {
 		stored["price"] = amount
 	}
 	return stored, nil
 }
 
-// amountIn returns the form's price in a version, or "".
-func amountIn(version *pb.UsagePlan, vs values) string {
-	for _, price := range pricing.FindMetric(version, vs["metric"]).GetPrices() {
-		if price.Asset == vs["asset"] {
-			return price.Amount
-		}
-	}
-	return ""
-}
-
-// describeLaterPrices lists how the form's price changes after the first of the versions. It returns "" if it does not.
-func describeLaterPrices(versions []*pb.UsagePlan, vs values) string {
+// describeLaterPrices lists how a price changes after the first of the versions. It returns "" if it does not.
+func describeLaterPrices(versions []*pb.UsagePlan, price priceRef) string {
 	var changes []string
 	for i := 1; i < len(versions); i++ {
-		if amount := amountIn(versions[i], vs); amount != amountIn(versions[i-1], vs) {
+		if amount := price.amountIn(versions[i]); amount != price.amountIn(versions[i-1]) {
 			changes = append(changes, cmp.Or(amount, "none")+" from "+day(versions[i].FromUnixNanos))
 		}
 	}
@@ -152,7 +142,7 @@ func completePrice(v *visit, vs values, m proto.Message) error {
 		return err
 	}
 	// The API refuses this too, but advises another first day, which this form does not offer.
-	if o := obstacleToChange(versions, edited); o != nil {
+	if o := obstacleToChange(priceRefOf(vs), versions, edited); o != nil {
 		return fault.Conflict.New("nothing was changed: withdraw the prices from %s first", day(o.version.FromUnixNanos))
 	}
 	req.FromUnixNanos = versions[edited].FromUnixNanos
@@ -160,7 +150,7 @@ func completePrice(v *visit, vs values, m proto.Message) error {
 }
 
 func planFacts(v *visit, vs values) ([]field, error) {
-	facts := []field{{"Resource", vs["resource"]}, {"Plan", vs["plan"]}}
+	facts := []field{{"Resource", vs["resource"]}, {"Price list", vs["plan"]}}
 	versions, edited, err := v.versionsOfForm(vs)
 	if err != nil {
 		return facts, err
@@ -168,7 +158,7 @@ func planFacts(v *visit, vs values) ([]field, error) {
 	if vs["start"] != "" {
 		facts = append(facts, field{"First day", day(versions[edited].FromUnixNanos)})
 	}
-	if later := describeLaterPrices(versions[edited:], vs); later != "" {
+	if later := describeLaterPrices(versions[edited:], priceRefOf(vs)); later != "" {
 		facts = append(facts, field{"Scheduled", later})
 	}
 	return facts, nil
@@ -187,7 +177,7 @@ func withdrawalFacts(v *visit, vs values) ([]field, error) {
 	if err != nil {
 		return nil, err
 	}
-	facts := []field{{"Plan", version.Name}, {"First day", day(version.FromUnixNanos)}}
+	facts := []field{{"Price list", version.Name}, {"First day", day(version.FromUnixNanos)}}
 	for _, price := range pricesOf(version) {
 		text := unit.Price(price.Amount, price.Asset, pricing.ChargedUnit(price.Metric))
 		if price.Class != "" {

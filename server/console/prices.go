@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/shared/frontend/pricing"
 )
 
@@ -36,7 +37,7 @@ var resourceActions = map[string]action{
 		title: "Add a price for {resource}", call: pb.Usage_SetPrice_FullMethodName, allowed: requires("Admin", "resource"),
 		inputs: []input{
 			ofResource,
-			{field: "plan", label: "Plan", help: "Such as basic. An existing plan keeps its other prices. Once it has been used, it changes tomorrow (UTC)."},
+			{field: "plan", label: "Price list (plan)", help: "Such as basic. An existing one keeps its other prices. Once it has been used, it changes tomorrow (UTC)."},
 			{field: "prices.0.metric", label: "Metric", help: "The measure that your own records report, such as seconds. Leave it empty for a queue.", optional: true},
 			{field: "prices.0.function", label: "Counted as", help: "The sum of the records (the default), their monthly maximum, or a level over time, such as stored data or a monthly fee.", choices: []string{"sum", "max", "gauge"}, optional: true},
 			{field: "prices.0.unit", label: "Unit", help: "Such as core-hour, GPU-day, TiB-month or 1000 requests."},
@@ -58,6 +59,7 @@ var resourceActions = map[string]action{
 		inputs: changedPriceInputs(
 			input{field: "from_unix_nanos", label: "First day", help: "In UTC. The default is tomorrow, or at once if nothing has used the plan.", optional: true, onlySchedules: true},
 		),
+		detour:  correctionDetour,
 		current: currentPrice, facts: planFacts, complete: completePrice,
 		send: sendPrice, forApproval: priceForApproval, answer: priceAnswer, next: toResource,
 	},
@@ -69,6 +71,9 @@ var resourceActions = map[string]action{
 		current: currentPrice, facts: planFacts, complete: completePrice,
 		send: sendPrice, forApproval: priceForApproval, answer: priceAnswer, next: toResource,
 	},
+	"correct-price":   correctPrice,
+	"set-tiers":       setTiers,
+	"remove-resource": removeResource,
 	"withdraw-prices": {
 		title: "Withdraw future prices of {resource}", call: pb.Usage_WithdrawPlan_FullMethodName, allowed: requires("Admin", "resource"), button: "Withdraw",
 		inputs:  []input{ofResource, {field: "name", as: "plan", fixed: true}, ofVersionStart, shownVersion},
@@ -138,11 +143,27 @@ func initialPrice(_ *visit, vs values) (values, error) {
 }
 
 func sendPrice(v *visit, req proto.Message) (proto.Message, error) {
-	return v.usage.SetPrice(v.once(), req.(*pb.SetPriceRequest))
+	res, err := v.usage.SetPrice(v.once(), req.(*pb.SetPriceRequest))
+	return res, explainLaterPrices(err)
+}
+
+// explainLaterPrices names scheduled prices by their first day, as the resource's page does, and not by their version.
+func explainLaterPrices(err error) error {
+	refusal := formRefusal(err)
+	if refusal == nil {
+		return err
+	}
+	start, notLater := time.Parse(time.RFC3339, refusal.Details[pricing.LaterStartDetail])
+	if notLater != nil {
+		return err
+	}
+	const advice = "the prices that are scheduled for %s would undo this change: start it on that day, or withdraw them first"
+	return fault.Conflict.New(advice, start.Format(dayLayout)).With("field", "from")
 }
 
 func priceForApproval(v *visit, req proto.Message) (proto.Message, error) {
-	return pricing.ForApproval(v.Context(), v.Caller, req.(*pb.SetPriceRequest))
+	put, err := pricing.ForApproval(v.Context(), v.Caller, req.(*pb.SetPriceRequest))
+	return put, explainLaterPrices(err)
 }
 
 // blamingPer wraps a call, so that a refusal that asks for a per appears beside that input.

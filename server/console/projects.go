@@ -11,7 +11,9 @@ import (
 // projectPage shows one project.
 type projectPage struct {
 	standing
-	People      membersPart
+	People membersPart
+	// EndedPayers are listed after Payers, for those who see the table of payers.
+	EndedPayers []payerView
 	Subprojects list[*pb.ProjectDescription]
 	// Directories are the grants to the project's manager role, which let the managers administer users or data.
 	Directories list[permissionRow]
@@ -40,10 +42,11 @@ type projectPage struct {
 	ChangesReviews bool
 }
 
-// HasOwnPayer reports whether a payer is set on the project itself, and not only above it.
-func (p projectPage) HasOwnPayer() bool {
-	return slices.ContainsFunc(p.Payers, func(payer payerView) bool { return payer.Project == p.Path })
-}
+// ListsPayers reports whether the user sees the table of payers, and not only their budgets.
+func (p projectPage) ListsPayers() bool { return p.Manages || p.Staff }
+
+// AllPayers returns the rows of that table.
+func (p projectPage) AllPayers() []payerView { return slices.Concat(p.Payers, p.EndedPayers) }
 
 // projectsPage lists projects.
 type projectsPage struct {
@@ -123,6 +126,11 @@ func project(v *visit, path string) (err error) {
 	}
 	if err := page.addActions(v); err != nil {
 		return err
+	}
+	if page.ListsPayers() {
+		if page.EndedPayers, err = v.endedPayers(path); err != nil && !isHidden(err) {
+			return err
+		}
 	}
 	if err := page.addReview(v); err != nil {
 		return err

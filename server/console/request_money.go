@@ -1,8 +1,11 @@
 package console
 
 import (
+	"cmp"
+
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -69,4 +72,48 @@ func (p *requestPage) describeMoney(v *visit, command proto.Message) (err error)
 		}
 	}
 	return nil
+}
+
+// paidDebt is what an allocation would pay as soon as it gets its money, and what it would have left then.
+type paidDebt struct{ Paid, Left string }
+
+// leftRow labels the row of a request's changes that has an allocation's balance.
+const leftRow = "Left"
+
+// describeDebt fills in p.Debt from a dry run of the command, so that the payment rules are not repeated here.
+func (p *requestPage) describeDebt(v *visit, command proto.Message) {
+	if !p.Answers || p.Own || p.Project == "" {
+		return
+	}
+	// A failed lookup only drops the note, and approving reports its own refusal.
+	if overdue, _ := v.overdueBills(p.Project); len(overdue) == 0 {
+		return
+	}
+	tx := client.NewTransaction(v.Caller)
+	allocations := pb.NewAllocationClient(tx)
+	var before *pb.ProjectAllocation
+	var res *pb.AllocationResponse
+	switch c := command.(type) {
+	case *pb.GrantAllocationRequest:
+		res, _ = allocations.Grant(v.Context(), c)
+	case *pb.RenewAllocationRequest:
+		res, _ = allocations.Renew(v.Context(), c)
+	case *pb.ChangeAllocationRequest:
+		before, _ = v.allocationByID(c.Allocation)
+		res, _ = allocations.Change(v.Context(), c)
+	}
+	if res == nil || tx.DryRun(v.Context()) != nil {
+		return
+	}
+	after := res.Allocation
+	paid := new(total).add(after.Used).subtract(cmp.Or(before.GetUsed(), "0")).String()
+	if isZero(paid) {
+		return
+	}
+	p.Debt = &paidDebt{Paid: money(paid, after.Asset), Left: money(after.Left, after.Asset)}
+	for _, change := range p.Changes {
+		if change.What == leftRow {
+			change.After = p.Debt.Left
+		}
+	}
 }

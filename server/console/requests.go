@@ -34,6 +34,8 @@ type requestPage struct {
 	Once string
 	// Payments are set while the request is open.
 	Payments []payment
+	// Debt is set if approval would pay a debt of the project at once.
+	Debt *paidDebt
 	// Refused is why the answer that was just given failed.
 	Refused fieldRefusal
 	// Typed holds the inputs of that failed answer. The key "answer" names the button that was pressed.
@@ -50,6 +52,9 @@ type requestPage struct {
 // InWords reports whether the page can collapse the technical summary, which lists paths. An approver always sees the
 // summary, unless the headline and the list of changes describe everything that the command does.
 func (p requestPage) InWords() bool {
+	if payerHeadline(p.AskedCommand) != "" {
+		return true
+	}
 	complete := p.Command == "project.create" || strings.HasPrefix(p.Command, "allocation.")
 	return len(p.Changes) > 0 && (complete || p.Own) || complete && p.UntilUnixNanos == 0
 }
@@ -93,6 +98,7 @@ func showRequest(v *visit, refused fieldRefusal, typed url.Values) error {
 		if err := page.describeMoney(v, command); err != nil {
 			return err
 		}
+		page.describeDebt(v, command)
 		if err := page.describeShare(v, command); err != nil {
 			return err
 		}
@@ -216,6 +222,7 @@ func answerRequest(v *visit) error {
 		inputs = slices.DeleteFunc([]string{"amount", "end"}, func(name string) bool { return !v.PostForm.Has(name) })
 	}
 	if refused, ok := refusalOf(err, inputs...); ok && !errors.Is(err, fault.Unavailable) {
+		refused.message = withLastDay(refused.message, v.PostFormValue("end"))
 		return showRequest(v, refused, v.PostForm)
 	}
 	if err != nil {

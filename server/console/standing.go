@@ -59,6 +59,9 @@ type allocationView struct {
 // Note is the description, without the mark by which "project import" recognizes the allocation.
 func (a allocationView) Note() string { return billing.TextOf(a.ProjectAllocation) }
 
+// NeverBegan reports whether the allocation was cancelled before its first day.
+func (a allocationView) NeverBegan() bool { return a.EndUnixNanos <= a.StartUnixNanos }
+
 // Renewable reports whether the allocation has no renewal yet, not even a renewal that starts after a gap.
 func (a allocationView) Renewable() bool { return a.RenewedBy == "" && a.Renew == "" }
 
@@ -151,7 +154,7 @@ func (s *standing) assess(granted []*pb.ProjectAllocation, overdue []*pb.UsageBi
 	case s.IsSubproject(): // the project above may pay
 	case len(s.Current) > 0:
 		s.Notes = append(s.Notes, "The next allocation begins on "+day(s.Current[0].StartUnixNanos)+". Until then, the project has no funds.")
-	case len(s.Past) > 0:
+	case s.lastEnd() != 0:
 		s.alert("The project has no active allocation: the last one ended on %s.", lastDay(min(s.lastEnd(), now.UnixNano())))
 	}
 }
@@ -162,9 +165,12 @@ func (s standing) Archived() bool { return s.ArchivedUnixNanos != 0 }
 // IsSubproject reports whether the project has a parent project, whose funds the members may not be able to see.
 func (s standing) IsSubproject() bool { return strings.Count(s.Path, "/") > 2 }
 
+// lastEnd returns 0 if no past allocation has ever been in force.
 func (s *standing) lastEnd() (end int64) {
 	for _, a := range s.Past {
-		end = max(end, a.EndUnixNanos)
+		if !a.NeverBegan() {
+			end = max(end, a.EndUnixNanos)
+		}
 	}
 	return end
 }

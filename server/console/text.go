@@ -77,8 +77,8 @@ func day(nanos int64) string { return at(nanos, dayLayout) }
 
 // about returns a request's headline, or else the first line of its summary and how many more there are.
 func about(r *pb.AskedCommand) string {
-	if r.Headline != "" {
-		return r.Headline
+	if headline := cmp.Or(payerHeadline(r), r.Headline); headline != "" {
+		return headline
 	}
 	switch len(r.Summary) {
 	case 0:

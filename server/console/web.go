@@ -65,6 +65,7 @@ type site struct {
 	styleName string
 	// uploadBuffers counts the uploads that hold a file in memory, by user.
 	uploadBuffers *limit.Budget
+	submissions   *submissions
 }
 
 // New returns the console's handler.
@@ -76,6 +77,7 @@ func New(config Config) (http.Handler, error) {
 	sum := sha256.Sum256(style)
 	s := &site{Config: config, style: style, styleName: "/style-" + hex.EncodeToString(sum[:6]) + ".css"}
 	s.uploadBuffers = limit.NewBudget(maxUploadBuffers, maxUploadBuffersPerUser)
+	s.submissions = newSubmissions()
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+s.styleName, s.serveStyle)
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
@@ -137,7 +139,7 @@ func New(config Config) (http.Handler, error) {
 		"POST /device":              answerDevice,
 		"GET /":                     missing,
 	} {
-		mux.HandleFunc(pattern, s.page(page))
+		mux.HandleFunc(pattern, s.answerOnce(s.page(page)))
 	}
 	protection := http.NewCrossOriginProtection()
 	if config.Provider != nil {

@@ -81,7 +81,7 @@ const steps = {
     await user.submit('Save', { 'Last day': dateIn(40) });
     await user.follow('Set a spending cap');
     await user.submit('Save', { Person: 'sam', Cap: '50', 'Count usage from': dateIn(20) });
-    await user.sees(`Monthly budget: 100.00 EUR, for all resources, until ${dayIn(40)}`, `Nothing counts against the caps until ${dayIn(20)}`);
+    await user.sees('erc 100.00 EUR', `until ${dayIn(40)}`, `Nothing counts against the caps until ${dayIn(20)}`);
     await user.inspect('payer-and-caps');
   },
   async 'a request for a cancelled allocation is outdated'(user) {

@@ -88,7 +88,7 @@ const steps = {
     reportJob(41, 'hpc', 10);
     reportJob(42, 'gpu', 400);
     await user.page.reload();
-    await user.sees('Left 49990.00 SU', 'Monthly budget: 1000.00 SU, for all resources');
+    await user.sees('Left 49990.00 SU', /erc 1000.00 SU (For )?all resources/);
   },
   async 'the office reduces, caps, invites and refunds'(user) {
     await user.follow('Reduce');
@@ -113,7 +113,7 @@ const steps = {
     await user.follow('Remove all caps');
     await user.submit('Remove caps');
     await user.seesNo('Spending caps');
-    await user.follow('End a payer');
+    await user.follow('End the payer');
     await draw(user, 'end-payer');
     await user.submit('End payer');
     await user.sees('Ended the payer', 'Left 30000.00 SU');

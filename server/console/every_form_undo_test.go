@@ -1,0 +1,117 @@
+package console_test
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	web "acquired/server/console"
+)
+
+// undoneBy has, for each form that creates or starts something, the forms that change or end it.
+var undoneBy = map[string][]string{
+	"add-deputy":             {"remove-deputy"},
+	"add-member":             {"change-member", "remove-member"},
+	"add-price":              {"change-price", "correct-price"},
+	"add-ssh-key":            {"remove-ssh-key"},
+	"archive-project":        {"unarchive-project"},
+	"ask-for-project-review": {"waive-project-review"},
+	"create-access-key":      {"revoke-access-key"},
+	"create-folder":          {"remove-file"},
+	"create-project":         {"change-project", "archive-project", "remove-project"},
+	"create-resource":        {"change-price", "remove-resource"},
+	"create-service-key":     {"revoke-access-key"},
+	"create-user":            {"disable-user"},
+	"deny-permission":        {"remove-denial"},
+	"disable-user":           {"enable-user"},
+	"freeze-account":         {"unfreeze-account"},
+	"give-credit":            {"undo-credit"},
+	"grant-allocation":       {"increase-allocation", "reduce-allocation", "extend-allocation", "cancel-allocation"},
+	"grant-permission":       {"revoke-permission"},
+	"grant-role":             {"revoke-role"},
+	"invite-guest":           {"revoke-invitation"},
+	"open-account":           {"change-account", "freeze-account", "close-account"},
+	"publish-file":           {"end-share"},
+	"refund-slurm-job":       {"undo-slurm-refund"},
+	"renew-allocation":       {"reduce-allocation", "cancel-allocation"},
+	"request-project":        {"change-project", "remove-project"},
+	"retry-job":              {"cancel-job"},
+	"review-project":         {"review-project"},
+	"set-cap":                {"remove-cap", "remove-caps"},
+	"set-payer":              {"change-payer", "end-payer", "remove-payer", "move-charges"},
+	"set-quota":              {"change-quota"},
+	"share-file":             {"end-share"},
+}
+
+// notUndone lists the other forms that create something, with the reason why no form ends it.
+var notUndone = map[string]string{
+	"create-drive":    "a drive is removed on the command line",
+	"separate-folder": "the same holds for the drive that it makes, and the form says so",
+	"prepay-drive":    "a prepaid term is a purchase",
+	"lend-key":        "the credentials expire",
+	"mail-statements": "mail cannot be recalled",
+	"refund-job":      "the API cannot charge a refunded job again",
+	"pay-debts":       "the debt was due",
+}
+
+// verbsThatCreateNothing start the names of the forms that change, end or show something that exists.
+var verbsThatCreateNothing = []string{
+	"cancel", "change", "close", "correct", "discard", "empty", "enable", "end", "extend", "increase", "invitation", "leave", "link", "log",
+	"move", "reduce", "remove", "rename", "reset", "restore", "revoke", "unarchive", "undo", "unfreeze", "unlock", "waive", "withdraw",
+}
+
+// formsOfSettings replace a value that always exists, so each undoes itself.
+var formsOfSettings = []string{
+	"mail-settings", "request-policy", "retry-usage", "set-centre", "set-contact", "set-last-day", "set-password", "set-project-reviews", "set-terms", "set-tiers",
+}
+
+func TestWhateverAFormCreatesAnotherChangesOrEnds(t *testing.T) {
+	t.Parallel()
+	var names []string
+	for _, declared := range web.DeclaredForms() {
+		names = append(names, declared.Name)
+		verb, _, _ := strings.Cut(declared.Name, "-")
+		createsNothing := slices.Contains(verbsThatCreateNothing, verb) || slices.Contains(formsOfSettings, declared.Name)
+		if !createsNothing && undoneBy[declared.Name] == nil && notUndone[declared.Name] == "" {
+			t.Errorf("no form is known to change or end what %s creates: list one in undoneBy", declared.Name)
+		}
+	}
+	for name, undoing := range undoneBy {
+		for _, listed := range append([]string{name}, undoing...) {
+			if !slices.Contains(names, listed) {
+				t.Errorf("%s is listed, but is no form", listed)
+			}
+		}
+	}
+}
+
+func TestAPageLinksToEveryFormThatUndoes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startFilledCentre(t)
+		for _, address := range []string{
+			"/do/add-deputy?project=/project/p&principal=/user/bo", "/do/archive-project?project=/project/old",
+			"/do/disable-user?principal=/user/stranger", "/do/freeze-account?account=/account/revenue",
+			"/do/deny-permission?path=/data/wide&to=/user/bo&operations=Read",
+		} {
+			f, _ := c.openAt(t, address)
+			done := c.admin.sendForm("", f)
+			done.says(t, "!Permission denied")
+			c.preferLinksOf(t, done)
+		}
+		refund, _ := c.openAt(t, "/do/refund-slurm-job?resource=/resource/hpc&run=5000-1")
+		c.preferLinksOf(t, c.admin.sendForm("", fillIn(t, refund)))
+		c.preferLinksOf(t, c.admin.get("/files/?path=/drive/p/d/notes.txt"))
+		c.crawl(t)
+		for name, undoing := range undoneBy {
+			for _, form := range undoing {
+				isLinked := slices.ContainsFunc(c.links, func(link *url.URL) bool { return link.Path == "/do/"+form })
+				if !isLinked {
+					t.Errorf("no page links to %s, which undoes %s", form, name)
+				}
+			}
+		}
+	})
+}
