@@ -38,6 +38,7 @@ func TestConnector(t *testing.T) {
 		"35 release interrupted": releaseInterrupted, "36 site rules": siteRules, "37 hidden reasons": hiddenReasons,
 		"38 several partitions": severalPartitions, "39 missing billing": missingBilling, "40 subproject without caps": subprojectWithoutCaps,
 		"41 doubted jobs": doubtedJobs, "42 idle margin": idleMargin, "43 announced price": announcedPrice,
+		"44 account of the console": accountOfTheConsole,
 	} {
 		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, shared) }) })
 	}
