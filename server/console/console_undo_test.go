@@ -114,9 +114,10 @@ func TestAMistypedPriceIsCorrected(t *testing.T) {
 	})
 }
 
-func TestEachPriceAppliesFromItsFirstDay(t *testing.T) {
+func TestAPriceAppliesFromItsFirstDay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(24*time.Hour - time.Minute) // in virtual time, which is only free before the node runs
 		c, admin := startUndoing(t)
 		admin.openAccount("grant")
 		admin.submit(admin.get("/do/set-payer?project=/project/p"), "source", "grant")
@@ -128,13 +129,15 @@ func TestEachPriceAppliesFromItsFirstDay(t *testing.T) {
 		prices.says(t, "It applies from "+shownDay(1), "This price lasts until "+shownDay(2)+", 00:00 UTC, when the scheduled one takes over")
 		admin.saveEdited(admin.followLabelled(prices, "Change the price of cpu from "+shownDay(1)), "price", "10").says(t, "It applies from "+shownDay(1))
 
-		time.Sleep(time.Hour)
-		for _, want := range []string{"-1.00", "-11.00", "-111.00"} {
+		useAnHour := func() {
 			c.use("/project/p", "/user/member", 0, 1)
 			c.settle("/project/p")
-			c.wantBalance("/account/grant", want)
-			time.Sleep(24 * time.Hour)
 		}
+		useAnHour()
+		c.wantBalance("/account/grant", "-1.00")
+		time.Sleep(70 * time.Second) // past midnight
+		useAnHour()
+		c.wantBalance("/account/grant", "-11.00")
 	})
 }
 

@@ -102,7 +102,7 @@ const steps = {
     await user.submit('Invite', { 'E-mail address': 'guest@example.org', 'Last day': dateIn(30) });
     await user.sees('Left 29990.00 SU', /Spending caps .* rosa 700.00/, 'Invited 1', 'pass on the link yourself');
     await user.inspect('office-project');
-    await user.follow('Jobs');
+    await user.follow(/^Jobs$/);
     await user.inspect('office-jobs');
     await user.follow('Refund Slurm job 41');
     await draw(user, 'refund');
