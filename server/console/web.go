@@ -69,8 +69,9 @@ type site struct {
 	// scriptAddresses has the URL path of each script, by its name in pageScripts.
 	scriptAddresses map[string]string
 	// logins and codeSetups answer a repeated form that has a two-factor code.
-	logins     rememberedAnswers[*pb.Credential]
-	codeSetups rememberedAnswers[codesPage]
+	logins      rememberedAnswers[*pb.Credential]
+	codeSetups  rememberedAnswers[codesPage]
+	submissions *submissions
 }
 
 // New returns the console's handler.
@@ -82,6 +83,7 @@ func New(config Config) (http.Handler, error) {
 	sum := sha256.Sum256(style)
 	s := &site{Config: config, style: style, styleName: "/style-" + hex.EncodeToString(sum[:6]) + ".css"}
 	s.uploadBuffers = limit.NewBudget(maxUploadBuffers, maxUploadBuffersPerUser)
+	s.submissions = newSubmissions()
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+s.styleName, s.serveStyle)
 	if err := s.handleScripts(mux); err != nil {
@@ -151,7 +153,7 @@ func New(config Config) (http.Handler, error) {
 		"POST /device":              answerDevice,
 		"GET /":                     missing,
 	} {
-		mux.HandleFunc(pattern, s.page(page))
+		mux.HandleFunc(pattern, s.answerOnce(s.page(page)))
 	}
 	protection := http.NewCrossOriginProtection()
 	if config.Provider != nil {

@@ -88,7 +88,7 @@ const steps = {
     reportJob(41, 'hpc', 10);
     reportJob(42, 'gpu', 400);
     await user.page.reload();
-    await user.sees('Left 49990.00 SU', 'Monthly budget: 1000.00 SU, for all resources');
+    await user.sees('Left 49990.00 SU', /erc 1000.00 SU (For )?all resources/);
   },
   async 'the office reduces, caps, invites and refunds'(user) {
     await user.follow('Reduce');
@@ -102,7 +102,7 @@ const steps = {
     await user.submit('Invite', { 'E-mail address': 'guest@example.org', 'Last day': dateIn(30) });
     await user.sees('Left 29990.00 SU', /Spending caps .* rosa 700.00/, 'Invited 1', 'pass on the link yourself');
     await user.inspect('office-project');
-    await user.follow('Jobs');
+    await user.follow(/^Jobs$/);
     await user.inspect('office-jobs');
     await user.follow('Refund Slurm job 41');
     await draw(user, 'refund');
@@ -113,7 +113,7 @@ const steps = {
     await user.follow('Remove all caps');
     await user.submit('Remove caps');
     await user.seesNo('Spending caps');
-    await user.follow('End a payer');
+    await user.follow('End the payer');
     await draw(user, 'end-payer');
     await user.submit('End payer');
     await user.sees('Ended the payer', 'Left 30000.00 SU');
