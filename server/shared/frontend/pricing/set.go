@@ -62,7 +62,7 @@ type Change struct {
 	next *pb.UsagePlan
 	// mayInsert reports that the cluster checks a version that starts before another.
 	mayInsert bool
-	preview    *pb.SetPriceResponse
+	preview   *pb.SetPriceResponse
 	// now is in Unix nanoseconds.
 	now int64
 }
