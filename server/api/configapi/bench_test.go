@@ -17,19 +17,21 @@ import (
 )
 
 // BenchmarkCheck compares a centre with its own export, as "apply --check --prune" does. It reports the CPU time of
-// the process, which includes the garbage collector.
+// the process, which includes the garbage collector. The larger centre does not fit into one file.
 func BenchmarkCheck(b *testing.B) {
 	for _, projects := range []int{1000, 10_000} {
 		b.Run(fmt.Sprint(projects), func(b *testing.B) {
 			m := largeCentre(b, projects)
-			file := m.export(operator)
+			files := []string{m.export(operator, "/project"), m.export(operator, "/account", "/resource", "/user")}
 			runtime.GC()
 			start := cpuTime(b)
 			for b.Loop() {
-				m.checkMatches(operator, file)
+				for _, file := range files {
+					m.checkMatches(operator, file)
+				}
 			}
 			b.ReportMetric((cpuTime(b)-start).Seconds()/float64(b.N), "cpu-s/op")
-			b.ReportMetric(float64(len(file))/1e6, "file-MB")
+			b.ReportMetric(float64(len(files[0])+len(files[1]))/1e6, "file-MB")
 		})
 	}
 }

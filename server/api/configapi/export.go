@@ -110,7 +110,10 @@ func (s *state) exportNode(stored *tree.Node, all []*tree.Node) (n *configfile.N
 	case stored.Kind == tree.Account:
 		n.Account, err = s.exportAccount(p)
 		if err == nil && n.Account == nil {
-			return nil, nil
+			if !hasNodeBelow(all, p) {
+				return nil, nil
+			}
+			n.IsDirectory = true // its grants and denials still apply to the accounts below
 		}
 	case tree.IsProject(p):
 		err = s.exportProject(n)
@@ -125,6 +128,12 @@ func (s *state) exportNode(stored *tree.Node, all []*tree.Node) (n *configfile.N
 		return nil, err
 	}
 	return n, s.exportPermissions(n)
+}
+
+// hasNodeBelow reports whether one of some sorted nodes is below a path.
+func hasNodeBelow(nodes []*tree.Node, p path.Path) bool {
+	i, _ := slices.BinarySearchFunc(nodes, p+"/", func(n *tree.Node, prefix path.Path) int { return cmp.Compare(n.Path, prefix) })
+	return i < len(nodes) && p.Covers(nodes[i].Path)
 }
 
 // exportAssets returns the assets of the accounts among some nodes.
@@ -149,13 +158,22 @@ func (s *state) exportAssets(nodes []*tree.Node) (assets map[string]*configfile.
 	return assets, nil
 }
 
-// omit leaves a value out of the file if it is the usual one.
+// omit leaves a value out of the file if it is the usual one. A check of the file then ignores it, so a value that gives
+// access is never left out. settings-file.md lists those that are.
 func omit(usual string, values ...*string) {
 	for _, value := range values {
 		if *value == usual {
 			*value = ""
 		}
 	}
+}
+
+// orEmpty returns a map that the file states even if it is empty, so that pruning finds what is added to it.
+func orEmpty[V any](entries map[string]V) map[string]V {
+	if entries == nil {
+		return map[string]V{}
+	}
+	return entries
 }
 
 // onlyIfTrue leaves out a flag that is false. Applying an export then never undoes an emergency stop, such as a freeze.
@@ -168,7 +186,7 @@ func onlyIfTrue(flag *bool) *bool {
 
 func isTrue(flag *bool) bool { return flag != nil && *flag }
 
-// endText returns the end of a period, which a file leaves out if there is none.
+// endText returns the start or the end of a period, or "" if there is none.
 func endText(nanos int64) string {
 	if nanos == 0 {
 		return ""
@@ -176,12 +194,13 @@ func endText(nanos int64) string {
 	return configfile.Time(nanos)
 }
 
-// exportAccount returns nil for an ephemeral account, which exists only while it holds money.
+// exportAccount returns nil for a closed account, and for an ephemeral one, which exists only while it holds money.
 func (s *state) exportAccount(p path.Path) (*configfile.Account, error) {
-	account, err := s.account(p)
-	if err != nil || account.Kind == "ephemeral" {
+	stored, err := s.account(p)
+	if err != nil || stored.isClosed || stored.Kind == "ephemeral" {
 		return nil, err
 	}
+	account := &stored.Account
 	omit("normal", &account.Kind)
 	omit(configfile.None, &account.Owner)
 	account.Frozen = onlyIfTrue(account.Frozen)
@@ -217,7 +236,7 @@ func (s *state) exportProject(n *configfile.Node) error {
 	n.Members = []*configfile.Member{}
 	for _, member := range members {
 		if member.Principal != stored.Manager && member.GrantedBy == "" {
-			n.Members = append(n.Members, &configfile.Member{Principal: member.Principal, Deputy: onlyIfTrue(new(isDeputy(member))), End: endText(member.EndUnixNanos)})
+			n.Members = append(n.Members, &configfile.Member{Principal: member.Principal, Deputy: new(isDeputy(member)), End: configfile.Time(member.EndUnixNanos)})
 		}
 	}
 	if n.Payers, err = s.exportPayers(n.Path); err != nil {
@@ -225,6 +244,9 @@ func (s *state) exportProject(n *configfile.Node) error {
 	}
 	if n.Caps, err = s.caps(stored); err != nil {
 		return err
+	}
+	if n.Caps != nil {
+		n.Caps.Members = orEmpty(n.Caps.Members)
 	}
 	n.Quotas, err = s.exportQuotas(n.Path)
 	return err
@@ -234,7 +256,9 @@ func (s *state) exportPayers(p path.Path) ([]*configfile.Payer, error) {
 	stored, err := s.payers(p)
 	payers := []*configfile.Payer{}
 	for _, payer := range stored {
-		payers = append(payers, describePayer(payer, s.v.Time))
+		described := describePayer(payer, s.v.Time)
+		described.End = configfile.Time(payer.UntilUnixNanos)
+		payers = append(payers, described)
 	}
 	slices.SortFunc(payers, func(a, b *configfile.Payer) int {
 		return cmp.Or(slices.Compare(a.Resources, b.Resources), cmp.Compare(configfile.Nanos(a.Start), configfile.Nanos(b.Start)))
@@ -247,14 +271,14 @@ func (s *state) exportQuotas(p path.Path) (map[string]*configfile.Quota, error) 
 	for resource, quota := range quotas {
 		counted := claim.UnitOf(s.v, path.Path(resource))
 		for _, value := range boundsOf(quota) {
-			omit(configfile.None, value)
 			*value = formatQuota(*value, counted)
 		}
 		for principal, value := range quota.Principals {
 			quota.Principals[principal] = formatQuota(value, counted)
 		}
+		quota.Principals = orEmpty(quota.Principals)
 	}
-	return quotas, err
+	return orEmpty(quotas), err
 }
 
 // formatQuota gives a size its unit, as in "20 TiB".
@@ -274,13 +298,12 @@ func (s *state) exportResource(n *configfile.Node) (err error) {
 		n.Resource.Unit = ""
 	}
 	omit("0", &n.Resource.RestSeconds)
-	n.Resource.SelfService = onlyIfTrue(n.Resource.SelfService)
 	plans, err := s.plans(n.Path)
 	if err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(plans)) {
-		exported, err := exportVersions(n.Path, plans[name], calendar.NextDay(s.v.Time))
+		exported, err := s.exportVersions(n.Path, plans[name], calendar.NextDay(s.v.Time))
 		if err != nil {
 			return err
 		}
@@ -290,9 +313,10 @@ func (s *state) exportResource(n *configfile.Node) (err error) {
 }
 
 // exportVersions returns the version of a plan that applies tomorrow, and the later ones.
-func exportVersions(resource path.Path, all versions, tomorrow int64) (plans []*configfile.Plan, err error) {
+func (s *state) exportVersions(resource path.Path, all versions, tomorrow int64) (plans []*configfile.Plan, err error) {
 	var previous *pb.UsagePlan
 	for _, version := range all {
+		s.chargeNode()
 		if version != all.at(max(version.FromUnixNanos, tomorrow)) {
 			continue
 		}
@@ -356,10 +380,10 @@ func (s *state) exportQueue(p path.Path) (*configfile.Queue, error) {
 
 func (s *state) exportRoles(n *configfile.Node) error {
 	roles, source, err := s.roles(n.Path)
-	n.Source = source
+	n.Source, n.Roles = source, []*configfile.Role{}
 	for _, name := range slices.Sorted(maps.Keys(roles)) {
 		if role := roles[name]; !role.isFromSource {
-			n.Roles = append(n.Roles, &configfile.Role{Role: name, Start: endText(role.StartUnixNanos), End: endText(role.EndUnixNanos)})
+			n.Roles = append(n.Roles, &configfile.Role{Role: name, Start: endText(role.StartUnixNanos), End: configfile.Time(role.EndUnixNanos)})
 		}
 	}
 	return err
@@ -371,9 +395,10 @@ func (s *state) exportPermissions(n *configfile.Node) error {
 	byEnd := func(a, b permission) int {
 		return cmp.Or(cmp.Compare(a.to, b.to), cmp.Compare(ends[a], ends[b]), cmp.Compare(a.operation, b.operation))
 	}
+	n.Grants, n.Denials = []*configfile.Grant{}, []*configfile.Denial{}
 	grant, denial := &configfile.Grant{}, &configfile.Denial{}
 	for _, one := range slices.SortedFunc(maps.Keys(ends), byEnd) {
-		to, end := []string{one.to}, endText(ends[one])
+		to, end := []string{one.to}, configfile.Time(ends[one])
 		if one.isDenial {
 			if !slices.Equal(denial.To, to) {
 				denial = &configfile.Denial{To: to}

@@ -70,6 +70,12 @@ func plan(v *command.ReadView, req *pb.PlanConfigRequest) (*pb.PlanConfigRespons
 			p.ancestors[above.Parent()] = true
 		}
 	}
+	// One node's comparison uses what the file and the cluster say about others, so all must be visible first.
+	for _, n := range p.nodes {
+		if p.fail(n.Line, p.checkKnown(n.Path)); p.err != nil {
+			return nil, p.err
+		}
+	}
 	for _, n := range p.nodes {
 		p.chargeNode()
 		p.fail(n.Line, p.planNode(n))
@@ -94,6 +100,13 @@ func (p *planner) fail(line int, err error) {
 	}
 }
 
+// checkCount refuses a list that exceeds a limit of the cluster, before any work that grows faster than the list.
+func (p *planner) checkCount(line int, what string, count, limit int) {
+	if count > limit {
+		p.fail(line, fault.Invalid.New("too many %s: %d given, and the limit is %d", what, count, limit))
+	}
+}
+
 func (p *planner) warn(line int, text string) {
 	warning := fmt.Sprintf("%s:%d: %s", p.fileName, line, text)
 	if len(p.warnings) < maxWarnings && !slices.Contains(p.warnings, warning) {
@@ -111,10 +124,6 @@ type nodePlan struct {
 
 func (p *planner) planNode(wanted *configfile.Node) error {
 	n := &nodePlan{planner: p, Node: wanted, stored: tree.Find(p.v, wanted.Path)}
-	if !n.isKnown() {
-		const message = "you cannot see %s: either it is hidden from you, or it does not exist and you may not create it"
-		return fault.Denied.New(message, n.Path).With("path", string(n.Path))
-	}
 	sections := []func() error{
 		n.planExistence, n.planAssets, n.planProjectFields, n.planAccount, n.planProject, n.planPayers, n.planCaps,
 		n.planQuotas, n.planResource, n.planPrices, n.planQueue, n.planRoles, n.planPermissions,
@@ -127,15 +136,23 @@ func (p *planner) planNode(wanted *configfile.Node) error {
 	return nil
 }
 
-// isKnown reports whether the caller may learn whether the node exists. One who could create it would learn that by
-// trying. Anybody else gets the same answer for a hidden node as for a missing one.
-func (n *nodePlan) isKnown() bool {
-	if n.stored != nil {
-		return n.mayView(n.Path)
+func (p *planner) checkKnown(at path.Path) error {
+	if p.isKnown(at) {
+		return nil
 	}
-	mayCreate := acl.MayOne(n.v, &n.v.Caller, n.v.Time, command.Write, command.Admin)
-	isAuditor := acl.MayOne(n.v, &n.v.Caller, n.v.Time, command.Audit)
-	return mayCreate(tree.Nearest(n.v, n.Path).Path) || isAuditor(path.Root)
+	const message = "you cannot see %s: either it is hidden from you, or it does not exist and you may not create it"
+	return fault.Denied.New(message, at).With("path", string(at))
+}
+
+// isKnown reports whether the caller may learn whether a node exists. One who could create it would learn that by
+// trying. Anybody else gets the same answer for a hidden node as for a missing one.
+func (p *planner) isKnown(at path.Path) bool {
+	if tree.Find(p.v, at) != nil {
+		return p.mayView(at)
+	}
+	mayCreate := acl.MayOne(p.v, &p.v.Caller, p.v.Time, command.Write, command.Admin)
+	isAuditor := acl.MayOne(p.v, &p.v.Caller, p.v.Time, command.Audit)
+	return mayCreate(tree.Nearest(p.v, at).Path) || isAuditor(path.Root)
 }
 
 // checkExists refuses the paths that a setting names, unless they will exist. It skips words such as None.
@@ -148,11 +165,15 @@ func (p *planner) checkExists(line int, names ...string) {
 	}
 }
 
+// willExist is false for a hidden node, even if the file has a node below it.
 func (p *planner) willExist(at path.Path) bool {
-	if p.stated[at] != nil || p.ancestors[at] || p.isRoleOfStatedProject(at) {
+	if p.stated[at] != nil || p.isRoleOfStatedProject(at) {
 		return true
 	}
-	return tree.Find(p.v, at) != nil && (at == p.v.Caller.Principal || p.mayView(at))
+	if tree.Find(p.v, at) == nil {
+		return p.ancestors[at]
+	}
+	return at == p.v.Caller.Principal || p.mayView(at)
 }
 
 func (p *planner) isRoleOfStatedProject(at path.Path) bool {

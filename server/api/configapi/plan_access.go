@@ -150,6 +150,7 @@ func (n *nodePlan) statedPermissions() (all []statedPermission) {
 			n.fail(line, fault.Invalid.New("%s has too many grants and denials: the limit is %d for each node of a file", n.Path, maxPermissions))
 			return
 		}
+		n.chargeComparisons(len(subjects) * len(operations) * comparisonsPerWorkUnit) // each is looked up in maps
 		for _, to := range subjects {
 			for _, operation := range operations {
 				all = append(all, statedPermission{permission{isDenial, to, operation}, end, line})

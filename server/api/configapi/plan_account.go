@@ -60,6 +60,9 @@ func (n *nodePlan) planAccount() error {
 	if err != nil {
 		return err
 	}
+	if have.isClosed {
+		return fault.Conflict.New("account %s is closed, and cannot be opened again: remove it from the file", n.Path).With("path", string(n.Path))
+	}
 	e.fixed("asset", have.Asset, want.Asset)
 	e.fixed("kind", have.Kind, want.Kind)
 	n.checkAmounts(want.Line, have.Asset, want.Overdraft, want.Ceiling, want.DailyLimit)

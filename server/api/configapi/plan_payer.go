@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"acquired/fsm/core/path"
+	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/shared/configfile"
@@ -40,6 +42,8 @@ type payerMatch struct {
 	// resources are sorted, and start is 0 for a payer that has started.
 	resources []string
 	start     int64
+	// began is the real start of a payer of the cluster.
+	began     int64
 	isDropped bool
 }
 
@@ -78,14 +82,16 @@ func (n *nodePlan) planPayers() error {
 	if n.Payers == nil {
 		return nil
 	}
-	if len(n.Payers) > maxStatedPayers {
-		return fault.Invalid.New("%s has too many payers: the limit is %d for each project of a file", n.Path, maxStatedPayers)
+	if n.checkPayerLimits(); n.err != nil {
+		return nil
 	}
 	matches, err := n.matchPayers()
 	if err != nil {
 		return err
 	}
-	n.checkNoOverlap(matches)
+	if n.checkNoOverlap(matches); n.err != nil {
+		return nil
+	}
 	slices.SortStableFunc(matches, func(a, b *payerMatch) int {
 		return cmp.Or(cmp.Compare(a.turn(), b.turn()), cmp.Compare(a.start, b.start))
 	})
@@ -96,12 +102,23 @@ func (n *nodePlan) planPayers() error {
 			e.record("", configfile.Describe(m.have), "")
 			e.submit(phaseFunds, &pb.ChangePayerRequest{Project: string(n.Path), Id: m.id, EndNow: m.start == 0, Remove: m.start != 0})
 		case m.have == nil:
-			n.addPayer(m)
+			n.addPayer(m, matches)
 		case m.want != nil:
 			n.changePayer(m)
 		}
 	}
 	return nil
+}
+
+// checkPayerLimits comes before the comparisons, which are quadratic.
+func (n *nodePlan) checkPayerLimits() {
+	if len(n.Payers) > maxStatedPayers {
+		n.fail(n.Line, fault.Invalid.New("%s has too many payers: the limit is %d for each project of a file", n.Path, maxStatedPayers))
+	}
+	for _, want := range n.Payers {
+		n.checkCount(want.Line, "resources in the payer", len(want.Resources), project.MaxPaidFor)
+		n.checkCount(want.Line, "accounts in the payer", len(want.Accounts), project.MaxPaying)
+	}
 }
 
 func (n *nodePlan) matchPayers() (matches []*payerMatch, err error) {
@@ -113,9 +130,13 @@ func (n *nodePlan) matchPayers() (matches []*payerMatch, err error) {
 	}
 	for _, payer := range stored {
 		have := describePayer(payer, n.v.Time)
-		matches = append(matches, &payerMatch{id: payer.Id, have: have, resources: have.Resources, start: configfile.Nanos(have.Start), isDropped: n.prunes})
+		matches = append(matches, &payerMatch{
+			id: payer.Id, have: have, resources: have.Resources,
+			start: configfile.Nanos(have.Start), began: payer.FromUnixNanos, isDropped: n.prunes,
+		})
 	}
 	for _, want := range n.Payers {
+		n.chargeComparisons(len(matches) * len(want.Resources))
 		slices.Sort(want.Resources)
 		start := configfile.Nanos(want.Start)
 		if start >= endOf(want) {
@@ -127,8 +148,7 @@ func (n *nodePlan) matchPayers() (matches []*payerMatch, err error) {
 		i := slices.IndexFunc(matches, func(m *payerMatch) bool { return m.start == start && slices.Equal(m.resources, want.Resources) })
 		switch {
 		case n.hasEnded(want.End):
-			// The entry stands for the payer in force only if no other does, and it does not name other accounts.
-			if i >= 0 && matches[i].want == nil && (want.Accounts == nil || slices.Equal(want.Accounts, matches[i].have.Accounts)) {
+			if i >= 0 && matches[i].isEndedBy(want) {
 				matches[i].isDropped = true
 			}
 		case i < 0:
@@ -142,32 +162,79 @@ func (n *nodePlan) matchPayers() (matches []*payerMatch, err error) {
 	return matches, nil
 }
 
+// isEndedBy reports whether an entry whose end has passed stands for this payer in force. A payer that began at that end
+// or later is its successor. Neither does it stand for one that has other accounts, or another entry.
+func (m *payerMatch) isEndedBy(ended *configfile.Payer) bool {
+	if m.want != nil || m.began >= endOf(ended) {
+		return false
+	}
+	return ended.Accounts == nil || slices.Equal(ended.Accounts, m.have.Accounts)
+}
+
 // checkNoOverlap refuses two payers for the same resource and time, because adding one would cut the other.
 func (n *nodePlan) checkNoOverlap(matches []*payerMatch) {
+	type period struct {
+		*payerMatch
+		until int64
+	}
+	byResource := make(map[string][]period)
 	for _, m := range matches {
-		for _, other := range matches {
-			if m.want == nil || other == m || other.isDropped || m.start >= other.end() || other.start >= m.end() {
-				continue
+		if m.isDropped {
+			continue
+		}
+		own := period{m, m.end()}
+		for _, resource := range m.resources {
+			n.chargeComparisons(len(byResource[resource]))
+			for _, other := range byResource[resource] {
+				if own.start < other.until && other.start < own.until && (own.want != nil || other.want != nil) {
+					n.failOverlap(m, other.payerMatch)
+					return
+				}
 			}
-			if slices.ContainsFunc(m.resources, func(resource string) bool { return slices.Contains(other.resources, resource) }) {
-				const message = "%s of %s overlaps %s: give the earlier one an end, or prune the one that the file lacks"
-				n.fail(m.want.Line, fault.Conflict.New(message, m.key(), n.Path, other.key()).With("path", string(n.Path)))
-			}
+			byResource[resource] = append(byResource[resource], own)
 		}
 	}
 }
 
-func (n *nodePlan) addPayer(m *payerMatch) {
+// failOverlap refuses two payers, of which at least one is in the file.
+func (n *nodePlan) failOverlap(m, other *payerMatch) {
+	if m.want == nil {
+		m, other = other, m
+	}
+	const message = "%s of %s overlaps %s: give the earlier one an end, or prune the one that the file lacks"
+	n.fail(m.want.Line, fault.Conflict.New(message, m.key(), n.Path, other.key()).With("path", string(n.Path)))
+}
+
+// startOfNew returns the start for the request that adds a payer, which is never in the past.
+//
+// SetPayer reads 0 as "now" only if the project has its own payer for one of the resources, and otherwise goes back to
+// the first of the month. Where it can, the request says 0: that payer goes on paying until the request is applied.
+func (n *nodePlan) startOfNew(m *payerMatch, matches []*payerMatch) int64 {
+	if m.start != 0 {
+		return m.start
+	}
+	for _, other := range matches {
+		if other.have == nil || other.start != 0 {
+			continue
+		}
+		n.chargeComparisons(len(other.resources) * len(m.resources))
+		for _, paid := range other.resources {
+			if slices.ContainsFunc(m.resources, func(resource string) bool { return path.Path(paid).Covers(path.Path(resource)) }) {
+				return 0
+			}
+		}
+	}
+	return n.v.Time
+}
+
+func (n *nodePlan) addPayer(m *payerMatch, matches []*payerMatch) {
 	want := m.want
 	e := n.edit(m.key(), want.Line)
 	e.required("accounts", len(want.Accounts) > 0)
 	n.checkExists(want.Line, slices.Concat(want.Accounts, want.Resources)...)
 	req := &pb.SetPayerRequest{
 		Project: string(n.Path), Accounts: want.Accounts, Resources: want.Resources, Shares: want.Shares, Most: want.Most,
-		EndUnixNanos: configfile.Nanos(want.End), KeepOthers: true,
-	}
-	if want.Start != "" {
-		req.StartUnixNanos = max(m.start, n.v.Time)
+		StartUnixNanos: n.startOfNew(m, matches), EndUnixNanos: configfile.Nanos(want.End), KeepOthers: true,
 	}
 	added := *want
 	added.Resources, added.Start = nil, "" // the key has them

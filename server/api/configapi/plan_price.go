@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -16,7 +17,8 @@ import (
 
 // A new version of a plan starts tomorrow at the earliest. An entry of the file is therefore compared with the version
 // that applies at its start or tomorrow, whichever is later. PutPlan stores a whole version, so what the entry omits is
-// copied from that one.
+// copied from that one. A later version therefore keeps its old copy of a value that an earlier entry changes, which
+// checkLasts refuses.
 
 // versions are those of one plan, in the order of their starts.
 type versions []*pb.UsagePlan
@@ -76,11 +78,12 @@ func (n *nodePlan) planVersions(all versions, stated []*configfile.Plan) {
 	slices.SortStableFunc(stated, func(a, b *configfile.Plan) int {
 		return cmp.Compare(configfile.Nanos(a.Start), configfile.Nanos(b.Start))
 	})
-	isStated := func(version *pb.UsagePlan) bool {
-		return slices.ContainsFunc(stated, func(want *configfile.Plan) bool { return configfile.Nanos(want.Start) == version.FromUnixNanos })
+	byStart := make(map[int64]*configfile.Plan)
+	for _, want := range stated {
+		byStart[configfile.Nanos(want.Start)] = want
 	}
 	all = slices.DeleteFunc(all, func(version *pb.UsagePlan) bool {
-		isPruned := n.prunes && version.FromUnixNanos > tomorrow && !isStated(version)
+		isPruned := n.prunes && version.FromUnixNanos > tomorrow && byStart[version.FromUnixNanos] == nil
 		if isPruned {
 			e := n.edit(versionKey(version.Name, version.FromUnixNanos, tomorrow), stated[0].Line)
 			e.recordAt(e.line, "remove", "", "", "")
@@ -99,9 +102,13 @@ func (n *nodePlan) planVersions(all versions, stated []*configfile.Plan) {
 		}
 		from := max(configfile.Nanos(want.Start), tomorrow)
 		later := all.after(from)
-		// The cluster refuses a change that the next version undoes, unless that is intended.
-		isNextStated := later < len(all) && isStated(all[later])
-		if next := n.planVersion(all, want, from, isNextStated); next != nil {
+		var follower *statedVersion
+		if later < len(all) {
+			if start := all[later].FromUnixNanos; byStart[start] != nil {
+				follower = &statedVersion{stored: all.at(start), entry: byStart[start]}
+			}
+		}
+		if next := n.planVersion(all, want, from, follower); next != nil {
 			all = slices.Insert(all, later, next)
 		}
 	}
@@ -114,8 +121,15 @@ func versionKey(name string, from, tomorrow int64) string {
 	return "prices" + entryKey(name)
 }
 
+// statedVersion is a future version of the cluster that the file has too.
+type statedVersion struct {
+	stored *pb.UsagePlan
+	entry  *configfile.Plan
+}
+
 // planVersion compares an entry with the version that applies at the time from. It returns the new version, or nil.
-func (n *nodePlan) planVersion(all versions, want *configfile.Plan, from int64, isTemporary bool) *pb.UsagePlan {
+// follower is the version after that time, and is nil unless the file has it.
+func (n *nodePlan) planVersion(all versions, want *configfile.Plan, from int64, follower *statedVersion) *pb.UsagePlan {
 	tomorrow, start := calendar.NextDay(n.v.Time), configfile.Nanos(want.Start)
 	e := n.edit(versionKey(want.Name, from, tomorrow), want.Line)
 	have := all.at(from)
@@ -125,9 +139,14 @@ func (n *nodePlan) planVersion(all versions, want *configfile.Plan, from int64, 
 	if n.err != nil {
 		return nil
 	}
-	recordPlanChanges(e, have, next)
+	for _, change := range planChanges(have, next) {
+		e.record(change.Key, change.Before, change.After)
+	}
 	if len(e.differences) == 0 {
 		return nil
+	}
+	if follower != nil {
+		n.checkLasts(e, have, next, follower)
 	}
 	n.checkExists(want.Line, want.Revenue...)
 	if len(all) == 0 || start >= tomorrow {
@@ -135,10 +154,53 @@ func (n *nodePlan) planVersion(all versions, want *configfile.Plan, from int64, 
 	} else {
 		n.warn(want.Line, "the new prices of plan "+want.Name+" apply from "+configfile.Time(tomorrow)+", or at once if nothing has used the plan")
 	}
-	// mergePlan drops nothing that the file does not ask to drop.
-	e.submit(phasePrices, &pb.PutPlanRequest{Plan: next, ReplaceUnused: start <= n.v.Time, DropPrices: true, Temporary: isTemporary})
+	// mergePlan drops nothing that the file does not ask to drop. The cluster refuses a change that the next version undoes,
+	// unless it is Temporary: checkLasts has found that the file asks for that.
+	e.submit(phasePrices, &pb.PutPlanRequest{Plan: next, ReplaceUnused: start <= n.v.Time, DropPrices: true, Temporary: follower != nil})
 	next.FromUnixNanos = from
 	return next
+}
+
+// checkLasts refuses a change from have to next that the follower would undo only because its entry omits the value. The
+// same file would give that version the new value in an empty cluster.
+func (n *nodePlan) checkLasts(e *edit, have, next *pb.UsagePlan, follower *statedVersion) {
+	own := keysOf(planChanges(have, follower.stored))
+	omitted := keysOf(planChanges(n.tryMerge(follower.stored, follower.entry), n.tryMerge(next, follower.entry)))
+	for _, change := range planChanges(have, next) {
+		if omitted[change.Key] && !own[change.Key] {
+			const message = "the change of %s would be undone at %s by the version on line %d, which omits that value: state it there too"
+			refusal := fault.Conflict.New(message, e.keyOf(change.Key), follower.entry.Start, follower.entry.Line)
+			n.fail(e.line, refusal.With("path", string(n.Path)).With("reason", "undone"))
+			return
+		}
+	}
+}
+
+func keysOf(changes []configfile.Change) map[string]bool {
+	keys := make(map[string]bool)
+	for _, change := range changes {
+		keys[change.Key] = true
+	}
+	return keys
+}
+
+// tryMerge is mergePlan without its errors and warnings, which the entry gets in its own turn.
+func (n *nodePlan) tryMerge(have *pb.UsagePlan, want *configfile.Plan) *pb.UsagePlan {
+	scratch := *n.planner
+	scratch.warnings = nil
+	trial := &nodePlan{planner: &scratch, Node: n.Node, stored: n.stored}
+	return trial.mergePlan(trial.edit("prices", want.Line), have, want)
+}
+
+// checkPlanLimits comes before the conversion of units, which reads a metric's unit again for each of its tiers.
+func (n *nodePlan) checkPlanLimits(want *configfile.Plan) {
+	n.checkCount(want.Line, "metrics in plan "+want.Name, len(want.Metrics), maxMetrics)
+	for _, m := range want.Metrics {
+		n.checkCount(m.Line, "tiers in the metric", len(m.Tiers), billing.MaxTiers)
+		if m.Unit != nil {
+			n.checkCount(m.Line, "bytes in the unit", len(*m.Unit), billing.MaxLabel)
+		}
+	}
 }
 
 // mergePlan returns a copy of a version, which may be nil, with the values that the file states.
@@ -154,8 +216,7 @@ func (n *nodePlan) mergePlan(e *edit, have *pb.UsagePlan, want *configfile.Plan)
 	if want.Digits != "" {
 		next.Digits = smallNumber(want.Digits)
 	}
-	if len(want.Metrics) > maxMetrics {
-		n.fail(want.Line, fault.Invalid.New("plan %s has too many metrics: the limit is %d", want.Name, maxMetrics))
+	if n.checkPlanLimits(want); n.err != nil {
 		return next
 	}
 	for _, stored := range have.GetMetrics() {
@@ -170,6 +231,9 @@ func (n *nodePlan) mergePlan(e *edit, have *pb.UsagePlan, want *configfile.Plan)
 		if pricing.FindMetric(next, m.Name) == nil {
 			next.Metrics = append(next.Metrics, &pb.UsageMetric{Name: m.Name})
 		}
+	}
+	for range next.Metrics {
+		n.chargeNode() // each is copied, converted and described, even if the entry omits it
 	}
 	plan := n.openPlan(e, next)
 	n.mergeMetrics(plan, have, want)
@@ -195,30 +259,30 @@ func (n *nodePlan) openPlan(e *edit, plan *pb.UsagePlan) *pricing.Plan {
 	return pricing.NewPlan(plan, n.queuedPlans[planName{plan.Resource, plan.Name}], isService)
 }
 
-// recordPlanChanges records how a version differs from the one that it follows or replaces, which may be nil.
-func recordPlanChanges(e *edit, have, next *pb.UsagePlan) {
+// planChanges returns how a version differs from the one that it follows or replaces, which may be nil.
+func planChanges(have, next *pb.UsagePlan) (changes []configfile.Change) {
 	if have == nil {
-		e.record("", "", configfile.Describe(describePlan(next)))
+		changes = append(changes, configfile.Change{After: configfile.Describe(describePlan(next))})
 	} else {
-		for _, change := range configfile.Compare(describePlan(have), describePlan(next)) {
-			e.record(change.Key, change.Before, change.After)
-		}
+		changes = configfile.Compare(describePlan(have), describePlan(next))
 	}
 	for _, m := range next.Metrics {
 		key, stored := "metrics"+entryKey(m.Name), pricing.FindMetric(have, m.Name)
 		if stored == nil {
-			e.record(key, "", configfile.Describe(describeMetric(m)))
+			changes = append(changes, configfile.Change{Key: key, After: configfile.Describe(describeMetric(m))})
 			continue
 		}
 		for _, change := range configfile.Compare(describeMetric(stored), describeMetric(m)) {
-			e.record(key+"."+change.Key, change.Before, change.After)
+			change.Key = key + "." + change.Key
+			changes = append(changes, change)
 		}
 	}
 	for _, stored := range have.GetMetrics() {
 		if pricing.FindMetric(next, stored.Name) == nil {
-			e.record("metrics"+entryKey(stored.Name), configfile.Describe(describeMetric(stored)), "")
+			changes = append(changes, configfile.Change{Key: "metrics" + entryKey(stored.Name), Before: configfile.Describe(describeMetric(stored))})
 		}
 	}
+	return changes
 }
 
 // describePlan returns a version as a file writes it, without its start and its metrics.

@@ -2,6 +2,7 @@ package configapi
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"acquired/fsm/claim"
@@ -181,11 +182,12 @@ func (n *nodePlan) planCaps() error {
 	if err != nil {
 		return err
 	}
+	members := n.statedMemberCaps(have)
 	e := n.edit("caps", want.Line)
 	req := &pb.SetMemberCapRequest{Project: string(n.Path), Asset: want.Asset}
 	if have == nil {
 		have = &configfile.Caps{Asset: want.Asset, Default: configfile.Unlimited}
-		if want.Asset == "" && want.Start == "" && cmp.Or(want.Default, have.Default) == have.Default && len(want.Members) == 0 {
+		if want.Asset == "" && want.Start == "" && cmp.Or(want.Default, have.Default) == have.Default && len(members) == 0 {
 			return nil // the file asks for no cap
 		}
 		e.required("asset", want.Asset != "")
@@ -199,8 +201,8 @@ func (n *nodePlan) planCaps() error {
 		req.StartUnixNanos = configfile.Nanos(want.Start)
 	}
 	e.submit(phaseFunds, req)
-	for _, member := range n.changedEntries(have.Members, want.Members) {
-		amount := want.Members[member]
+	for _, member := range n.changedEntries(have.Members, members) {
+		amount := members[member]
 		e.record("members"+entryKey(member), have.Members[member], amount)
 		if amount == "" {
 			e.submit(phaseFunds, &pb.RemoveMemberCapRequest{Project: req.Project, Member: member})
@@ -211,6 +213,19 @@ func (n *nodePlan) planCaps() error {
 		e.submit(phaseFunds, &pb.SetMemberCapRequest{Project: req.Project, Member: member, Amount: amount})
 	}
 	return nil
+}
+
+// statedMemberCaps returns the file's caps of members, without those that went with a membership whose end has passed.
+// have may be nil.
+func (n *nodePlan) statedMemberCaps(have *configfile.Caps) map[string]string {
+	caps := maps.Clone(n.Caps.Members)
+	for _, member := range n.Members {
+		stillHasCap := have != nil && have.Members[member.Principal] != ""
+		if !stillHasCap && n.hasEnded(member.End) {
+			delete(caps, member.Principal)
+		}
+	}
+	return caps
 }
 
 func (n *nodePlan) storedCaps() (*configfile.Caps, error) {

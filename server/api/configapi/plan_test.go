@@ -19,6 +19,7 @@ import (
 
 // The log of a test begins on 14 November 2023.
 const (
+	soon      = "2023-11-16T00:00:00Z"
 	nextMonth = "2023-12-01T00:00:00Z"
 	lastMonth = "2023-10-01T00:00:00Z"
 )
@@ -32,7 +33,7 @@ func TestASmallFileIsOneTransaction(t *testing.T) {
 	}
 	c.mustApply(lab, false)
 	c.wantChanges(lab, true)
-	c.wantExport("/", "overdraft: 10.5\n", "total: 1.5 TiB", "per: 3600000000\n", "{principal: /user/cy, deputy: true}", "{allow: Submit, to: /project/lab}")
+	c.wantExport("/", "overdraft: 10.5\n", "total: 1.5 TiB", "per: 3600000000\n", "{principal: /user/cy, deputy: true, end: never}", "{allow: Submit, to: /project/lab, end: never}")
 }
 
 func TestOnlyStatedValuesChange(t *testing.T) {
@@ -105,7 +106,10 @@ func TestWhatADirectoryGaveIsNeitherExportedNorPruned(t *testing.T) {
 	for _, caller := range []*centre{c, c.as(c.Principal("/user/director", "/role/auditor"))} {
 		caller.wantChanges(node("/project/lab", "members: [/user/uni/rosa]")+"  /user/uni/rosa: {roles: [/role/staff]}\n", false)
 		caller.wantChanges(lab+"  /user/uni/rosa: {roles: []}\n", true)
-		caller.wantExport("/", "  /user/uni/rosa:\n    source: uni\n  /workload", "members: [/user/bo, {principal: /user/cy, deputy: true}]")
+		caller.wantExport("/", "  /user/uni/rosa:\n    source: uni\n    roles: []\n")
+		if file := caller.export("/project/lab"); strings.Contains(file, "rosa") || !strings.Contains(file, "principal: /user/bo") {
+			t.Errorf("the export must have bo, and not rosa:\n%s", file)
+		}
 	}
 }
 
@@ -123,6 +127,7 @@ func TestAFileStaysTrueWhileTimePasses(t *testing.T) {
 	file := strings.ReplaceAll(`nodes:
   /project/lab:
     members: [{principal: /user/bo, end: THEN}, /user/cy]
+    caps: {members: {/user/bo: 70}}
     payers:
       - {resources: [/resource], accounts: [/account/lab], end: THEN}
       - {resources: [/resource], accounts: [/account/other, /account/lab], shares: [70, 30.0], most: 400, start: THEN}
@@ -141,20 +146,86 @@ func TestAFileStaysTrueWhileTimePasses(t *testing.T) {
 		c.Wait(calendar.Day)
 		c.Apply()
 	}
-	c.wantExport("/project/lab", "members: [{principal: /user/cy, deputy: true}]", "shares: [70, 30]")
+	c.wantExport("/project/lab", "members: [{principal: /user/cy, deputy: true, end: never}]", "shares: [70, 30]")
 }
 
 func TestAnEndThatHasPassedEndsTheEntryNow(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t, lab)
 	started := c.Position().Time
-	c.Wait(calendar.Day)
-	c.wantChanges(node("/project/lab", "members: [{principal: /user/bo, end: "+lastMonth+"}], payers: [{resources: [/resource], end: "+lastMonth+"}]"), false,
+	c.Wait(2 * calendar.Day)
+	c.Apply()
+	c.wantChanges(node("/project/lab", "members: [{principal: /user/bo, end: "+soon+"}], payers: [{resources: [/resource], end: "+soon+"}]"), false,
 		"remove /project/lab payers[/resource] {resources: [/resource], accounts: [/account/lab], most: 500}", "remove /project/lab members[/user/bo]")
 	payers, err := fsmtest.Ask(c.Operator, project.Payers, &pb.PayersRequest{Project: "/project/lab", History: true})
-	if err != nil || len(payers.Payers) != 1 || payers.Payers[0].UntilUnixNanos < started+calendar.Day {
+	if err != nil || len(payers.Payers) != 1 || payers.Payers[0].UntilUnixNanos < started+2*calendar.Day {
 		t.Errorf("got %v, %v, want a payer that has paid until now", payers, err)
 	}
+}
+
+func TestAnEndThatHasPassedSparesTheSuccessor(t *testing.T) {
+	t.Parallel()
+	file := node("/project/lab", "payers: [{resources: [/resource], accounts: [/account/lab], end: "+soon+"}]")
+	successor := node("/project/lab", "payers: [{resources: [/resource], accounts: [/account/lab], most: 900, start: "+soon+"}]")
+	c := newCentre(t, lab, file, successor)
+	c.Wait(2 * calendar.Day)
+	c.Apply()
+	c.wantChanges(file, false)
+	c.wantChanges(node("/project/lab", "payers: [{resources: [/resource], end: "+soon+"}]"), false)
+	c.wantChanges(file, true, "remove /project/lab payers[/resource] {resources: [/resource], accounts: [/account/lab], most: 900}")
+}
+
+func TestANewPayerPaysForNoEarlierUsage(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t, lab, node("/project/lab/sub", "project: {manager: /user/ann}"))
+	for _, payer := range []string{
+		"resources: [/resource/cores, /resource/disk]", // the parent has paid so far
+		"resources: [/resource/cores]",                 // it replaces the first
+		"resources: [/resource], start: " + lastMonth,
+	} {
+		c.Wait(calendar.Day)
+		c.Apply()
+		now := c.Position().Time
+		c.Wait(calendar.Second)
+		c.mustApply(node("/project/lab/sub", "payers: [{accounts: [/account/other], "+payer+"}]"), true)
+		payers, err := fsmtest.Ask(c.Operator, project.Payers, &pb.PayersRequest{Project: "/project/lab/sub", Resource: "/resource/cores"})
+		if err != nil || len(payers.Payers) != 1 || payers.Payers[0].FromUnixNanos < now {
+			t.Errorf("%s: got %v, %v, want a payer from %d or later", payer, payers, err, now)
+		}
+	}
+}
+
+func TestTheCapOfAMemberWhoseEndHasPassedIsSkipped(t *testing.T) {
+	t.Parallel()
+	file := node("/project/lab", "members: [{principal: /user/bo, end: "+lastMonth+"}], caps: {members: {/user/bo: 70}}")
+	c := newCentre(t, lab)
+	c.wantChanges(file, false, "remove /project/lab members[/user/bo]")
+	c.wantChanges(file, false)
+}
+
+func TestAnAnnouncedVersionDoesNotSilentlyUndoAChange(t *testing.T) {
+	t.Parallel()
+	file := func(first, later string) string {
+		return node("/resource/cores", "prices: [{name: basic, "+first+"}, {name: basic, start: "+nextMonth+", "+later+"}]")
+	}
+	const core = "{name: core, prices: {USD: 0.06}}"
+	start := func(amount string) string { return "{name: start, prices: {USD: " + amount + "}}" }
+	c := newCentre(t, lab, file("digits: 0", "metrics: ["+core+"]"))
+	for first, key := range map[string]string{
+		"metrics: [" + start("0.02") + "]": "metrics[start].prices.USD",
+		"revenue: [/account/other]":        "revenue",
+		"without_price: free":              "without_price",
+		"metrics: [{name: calls, unit: call, function: sum, per: 1, prices: {USD: 1}}]": "metrics[calls]",
+	} {
+		c.wantRefusal(file(first, "metrics: ["+core+"]"), false, fault.Conflict, "the change of prices[basic]."+key+" would be undone at "+nextMonth)
+	}
+	c.wantChanges(file("metrics: [{name: core, prices: {USD: 0.04}}]", "metrics: ["+core+"]"), false,
+		"change /resource/cores prices[basic].metrics[core].prices.USD 0.05 0.04")
+	c.wantChanges(file("metrics: ["+start("0.02")+"]", "metrics: ["+start("0.02")+"]"), false,
+		"change /resource/cores prices[basic].metrics[start].prices.USD 0.01 0.02",
+		"change /resource/cores prices[basic from "+nextMonth+"].metrics[start].prices.USD 0.01 0.02")
+	c.wantChanges(file("metrics: ["+start("0.03")+"]", "metrics: ["+start("0.02")+"]"), false,
+		"change /resource/cores prices[basic].metrics[start].prices.USD 0.02 0.03")
 }
 
 func TestAnAnnouncedPriceIsLeftAloneOrPruned(t *testing.T) {
@@ -200,6 +271,15 @@ func TestUnitsAreConvertedAsByPricePut(t *testing.T) {
 	}
 }
 
+// pathList returns a YAML list of numbered paths.
+func pathList(prefix string, count int) string {
+	paths := make([]string, count)
+	for i := range paths {
+		paths[i] = fmt.Sprint(prefix, i)
+	}
+	return "[" + strings.Join(paths, ", ") + "]"
+}
+
 func TestMistakesAreRefusedWithTheirLine(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t, lab)
@@ -222,12 +302,36 @@ func TestMistakesAreRefusedWithTheirLine(t *testing.T) {
 		{"/project/lab", "grants: [{allow: Read, to: /user/bo}, {allow: read, to: /user/bo}]", fault.Invalid, "grants[Read to /user/bo] is listed twice"},
 		{"/project/lab", "payers: [{resources: [/resource], accounts: [/account/other], start: " + nextMonth + "}]", fault.Conflict, "payers[/resource from " + nextMonth + "] of /project/lab overlaps"},
 		{"/project/lab", "payers: [{resources: [/resource]}, {resources: [/resource]}]", fault.Invalid, "this payer has the same resources"},
+		{"/project/lab", "payers: [{resources: " + pathList("/resource/r", 65) + "}]", fault.Invalid, "too many resources in the payer: 65 given"},
+		{"/project/lab", "payers: [{resources: [/resource], accounts: " + pathList("/account/a", 17) + "}]", fault.Invalid, "too many accounts in the payer"},
+		{"/project/lab", "payers: [" + strings.Repeat("{resources: [/resource]},", 401) + "]", fault.Invalid, "/project/lab has too many payers"},
+		{"/resource/cores", "prices: [{name: basic, metrics: [{name: core, tiers: [" + strings.Repeat("{},", 9) + "]}]}]", fault.Invalid, "too many tiers"},
+		{"/resource/cores", "prices: [{name: basic, metrics: [{name: core, unit: " + strings.Repeat("x", 256) + "}]}]", fault.Invalid, "too many bytes in the unit"},
 		{"/resource/cores", "prices: [{name: basic}, {name: basic}]", fault.Invalid, "plan basic is listed twice"},
 		{"/resource/cores", "prices: [{name: basic, metrics: [{name: coer, prices: {USD: 1}}]}]", fault.Invalid, "metric coer: it does not exist yet"},
 		{"/user/ann/", "", fault.Conflict, "/user/ann is a directory in the file"},
 		{"/user/uni/ida", "source: uni", fault.NotFound, "/user/uni/ida does not exist: sync"},
 	} {
 		c.wantRefusal(node(test.path, test.settings), false, test.kind, "file:2: "+test.says)
+	}
+}
+
+func TestTheUnitOfAHiddenResourceIsNotRevealed(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t, lab, node("/resource/secret", "resource: {unit: centrifuges}"))
+	c.Clause("/", command.View)
+	c.Clause("/resource/secret", command.View, "/role/nobody")
+	manager := c.as(c.Principal("/user/ann"))
+	file := node("/project/lab", "quotas: {/resource/secret: {total: 1 TiB}}")
+	manager.wantRefusal(file+"  /resource/secret:\n", false, fault.Denied, "file:3: you cannot see /resource/secret")
+	manager.wantRefusal(file+"  /resource/secret/part:\n", false, fault.Denied, "file:3: you cannot see /resource/secret/part")
+	manager.wantRefusal(file, false, fault.NotFound, "no such node that you can see")
+
+	c.mustApply(node("/resource/vault", "resource: {unit: centrifuges}")+"  /resource/vault/part:\n", false)
+	c.LocalClause("/resource/vault", command.View, "/role/nobody")
+	file = node("/project/lab", "quotas: {/resource/vault: {total: 1 TiB}}") + "  /resource/vault/part:\n"
+	if _, err := manager.plan(file, false); err == nil || strings.Contains(err.Error(), "centrifuges") {
+		t.Errorf("with a node below the hidden one: got %v, want a refusal without the unit", err)
 	}
 }
 

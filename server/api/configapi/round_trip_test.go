@@ -74,10 +74,10 @@ func (m bareMachine) run(at time.Time, caller command.Caller, name string, req p
 	}
 }
 
-func (m bareMachine) export(caller command.Caller) string {
+func (m bareMachine) export(caller command.Caller, under ...string) string {
 	v := m.View(caller)
 	defer v.Close()
-	exported, err := fsm.Ask(v, configapi.Export, &pb.ExportConfigRequest{})
+	exported, err := fsm.Ask(v, configapi.Export, &pb.ExportConfigRequest{Under: under})
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -25,6 +25,8 @@ import (
 const (
 	// workOfNode is charged for each node that is parsed or encoded, so that such work takes turns in the lanes too.
 	workOfNode = 500
+	// comparisonsPerWorkUnit applies to loops that compare each entry of a list with the others.
+	comparisonsPerWorkUnit = 16
 	// tagRole is the tag of the annotation that applies a role.
 	tagRole = "applied-role"
 	// department is the only field that a project inherits.
@@ -52,6 +54,10 @@ func newState(v *command.ReadView, needsWholeLists bool) *state {
 }
 
 func (s *state) chargeNode() { kv.MeterOf(s.v.View).Charge(workOfNode) }
+
+func (s *state) chargeComparisons(count int) {
+	kv.MeterOf(s.v.View).Charge(1 + count/comparisonsPerWorkUnit)
+}
 
 // ask runs a query, if its rule allows that.
 func ask[Req, Res proto.Message](s *state, q command.Query[Req, Res], req Req) (res Res, err error) {
@@ -88,9 +94,15 @@ func (s *state) checkSeesRules(what string, p path.Path) error {
 	return nil
 }
 
+// storedAccount is an account's settings. A file cannot describe one that is closed.
+type storedAccount struct {
+	configfile.Account
+	isClosed bool
+}
+
 // account accepts Admin as well as Read, like the audit log, which shows the same settings. Otherwise an administrator
 // could create an account, but never finish applying its file.
-func (s *state) account(p path.Path) (*configfile.Account, error) {
+func (s *state) account(p path.Path) (*storedAccount, error) {
 	if !acl.MayOne(s.v, &s.v.Caller, s.v.Time, command.Read, command.Admin)(p) {
 		return nil, fault.Denied.New("you may not read the settings of %s: that requires Read or Admin on it", p).With("path", string(p))
 	}
@@ -99,10 +111,10 @@ func (s *state) account(p path.Path) (*configfile.Account, error) {
 		return nil, err
 	}
 	stored := answer.(*pb.AccountResponse)
-	account := &configfile.Account{
+	account := &storedAccount{isClosed: stored.State == "closed", Account: configfile.Account{
 		Asset: stored.Asset, Kind: stored.Kind, Owner: cmp.Or(stored.Owner, configfile.None), Frozen: new(stored.State == "frozen"),
 		Overdraft: limitOf(stored.Overdraft), Ceiling: limitOf(stored.Ceiling), DailyLimit: limitOf(stored.DailyLimit),
-	}
+	}}
 	for _, label := range stored.Metadata {
 		put(&account.Metadata, label.Key, label.Value)
 	}

@@ -33,12 +33,15 @@ func Parse(data []byte, name string) (Universe, error) {
 type Entry struct {
 	Key, Body  *yaml.Node
 	LineOffset int
+	// Index counts the entries before this one. It starts again at 0 if the file is read again.
+	Index int
 }
 
 // ReadEntries reads a file that has the layout of an access file, but other settings. It holds about valueLimit keys
 // and values in memory at most, so convert must not keep the YAML. convert may see an entry twice.
 func ReadEntries[T any](data []byte, name string, valueLimit int, convert func(Entry) (T, error)) (all []T, err error) {
 	collect := func(entry Entry) error {
+		entry.Index = len(all)
 		converted, err := convert(entry)
 		all = append(all, converted)
 		return err

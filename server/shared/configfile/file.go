@@ -21,6 +21,8 @@ const (
 	MaxSize = 12 << 20
 	// MaxNodes is the most nodes in one file.
 	MaxNodes = 250_000
+	// maxEntries limits the entries of all lists and mappings in one file, which stay in memory after it is parsed.
+	maxEntries = 500_000
 	// maxValues limits the keys and values that are in memory as YAML, each of which takes about 200 bytes.
 	maxValues = 300_000
 	// maxTextBytes and maxNumberBytes limit one value. The cluster has lower limits for most.

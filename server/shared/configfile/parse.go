@@ -22,15 +22,14 @@ func Parse(data []byte, name string, progress func()) ([]*Node, error) {
 	if len(data) > MaxSize {
 		return nil, fault.Invalid.New("%s is too large: it has %d bytes, and the limit is %d; split it", name, len(data), MaxSize)
 	}
-	count, lastLine := 0, 0
+	entries := 0
 	nodes, err := accessfile.ReadEntries(data, name, maxValues, func(entry accessfile.Entry) (*Node, error) {
 		progress()
-		d := decoder{name: name, lineOffset: entry.LineOffset}
-		if d.lineOf(entry.Key) < lastLine { // the file is being read again
-			count = 0
+		if entry.Index == 0 { // the file may be read again
+			entries = 0
 		}
-		count, lastLine = count+1, d.lineOf(entry.Key)
-		if count > MaxNodes {
+		d := decoder{name: name, lineOffset: entry.LineOffset, entries: &entries}
+		if entry.Index >= MaxNodes {
 			return nil, d.errorf(entry.Key, "too many nodes: the limit is %d; split the file", MaxNodes)
 		}
 		return d.node(entry.Key, entry.Body)
@@ -56,6 +55,17 @@ func At(name string, line int, err *fault.Fault) error {
 type decoder struct {
 	name       string
 	lineOffset int
+	// entries counts those of the whole file.
+	entries *int
+}
+
+// countEntries must be called before the entries of a list or mapping are decoded.
+func (d decoder) countEntries(n *yaml.Node, count int) error {
+	*d.entries += count
+	if *d.entries > maxEntries {
+		return d.errorf(n, "too many entries in lists and mappings: the limit is %d in one file; split it", maxEntries)
+	}
+	return nil
 }
 
 func (d decoder) lineOf(n *yaml.Node) int { return d.lineOffset + n.Line }
@@ -207,6 +217,9 @@ func (d decoder) list(n *yaml.Node, into reflect.Value, f *field) error {
 	} else if n.ShortTag() != "!!seq" {
 		return d.errorf(n, "%s must be a list", f.key)
 	}
+	if err := d.countEntries(n, len(items)); err != nil {
+		return err
+	}
 	into.Set(reflect.MakeSlice(into.Type(), len(items), len(items)))
 	seen := make(map[string]bool)
 	for i, item := range items {
@@ -236,6 +249,9 @@ func identify(entry reflect.Value) string {
 func (d decoder) mapping(n *yaml.Node, into reflect.Value, f *field) error {
 	if n.ShortTag() != "!!map" {
 		return d.errorf(n, "%s must be a mapping of keys to values", f.key)
+	}
+	if err := d.countEntries(n, len(n.Content)/2); err != nil {
+		return err
 	}
 	into.Set(reflect.MakeMap(into.Type()))
 	for i := 0; i+1 < len(n.Content); i += 2 {

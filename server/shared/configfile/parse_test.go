@@ -87,6 +87,20 @@ func TestLinesCountFromTheStartOfALargeFile(t *testing.T) {
 	}
 }
 
+func TestEntriesAreCountedAcrossTheFile(t *testing.T) {
+	t.Parallel()
+	const nodes = 20
+	tiers := strings.Repeat("{},", maxEntries/nodes-2) // the plan and the metric are entries too
+	file := []byte(Header)
+	for i := range nodes {
+		file = fmt.Appendf(file, "  /resource/r%d:\n    prices: [{name: a, metrics: [{name: a, tiers: [%s]}]}]\n", i, tiers)
+	}
+	_, err := parse(string(file) + "  /project/a:\n    quotas: {/resource/r0: {}}\n")
+	if want := "f:43: too many entries"; fault.KindOf(err) != fault.Invalid || !strings.HasPrefix(err.Error(), want) {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
 func TestSpellingsOfOneValueAreEqual(t *testing.T) {
 	t.Parallel()
 	const want = `nodes:
