@@ -1,5 +1,5 @@
 // Package configapi compares the cluster with a settings file, and writes such files. It only reads: a plan consists of
-// ordinary requests, which the caller sends with its own permissions. See docs/adr/0072-apply.md.
+// ordinary requests, which the caller sends with its own permissions. See docs/adr/0073-apply.md.
 //
 // state.go reads the cluster into the types of package configfile, and serves both export.go and plan.go. Each
 // plan_*.go compares some sections of a node, and transactions.go divides the resulting steps.
