@@ -161,11 +161,15 @@ func (n *nodePlan) addMembers(joining []*configfile.Member) {
 
 // changeMember compares a membership. have is nil for one that addMembers adds, with its end.
 func (n *nodePlan) changeMember(have *pb.ProjectMember, want *configfile.Member) {
-	if want.Deputy == nil && want.End == "" {
+	wantsDeputy := want.Deputy
+	if wantsDeputy == nil && n.prunes { // a complete list of members names all deputies
+		wantsDeputy = new(false)
+	}
+	if wantsDeputy == nil && want.End == "" {
 		return
 	}
 	e := n.edit("members"+entryKey(want.Principal), want.Line)
-	req := &pb.ChangeMemberRequest{Project: string(n.Path), Principal: want.Principal, Deputy: e.flag("deputy", new(isDeputy(have)), want.Deputy)}
+	req := &pb.ChangeMemberRequest{Project: string(n.Path), Principal: want.Principal, Deputy: e.flag("deputy", new(isDeputy(have)), wantsDeputy)}
 	if have != nil && e.value("end", configfile.Time(have.EndUnixNanos), want.End) {
 		req.EndUnixNanos = new(configfile.Nanos(want.End))
 	}

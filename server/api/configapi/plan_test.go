@@ -61,6 +61,14 @@ func TestOnlyStatedValuesChange(t *testing.T) {
 	}
 }
 
+func TestPruneRemovesADeputyWhoIsListedAsAPlainMember(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t, lab)
+	plain := node("/project/lab", "members: [/user/bo, /user/cy]")
+	c.wantChanges(plain, false)
+	c.wantChanges(plain, true, "change /project/lab members[/user/cy].deputy true false")
+}
+
 func TestPruneEmptiesOnlyStatedLists(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t, lab)
