@@ -15,7 +15,6 @@ import (
 
 const (
 	mirrorUser   = "/user/mirror"
-	mirrorRole   = "/role/mirror"
 	feedResource = "/resource/feed"
 )
 
@@ -66,12 +65,11 @@ func setupFeed(ctx context.Context, p *Process) error {
 			return err
 		}
 	}
-	role := &pb.Annotation{Tag: roleTag, Content: &pb.Annotation_Role{Role: &pb.RoleName{Path: mirrorRole}}}
-	if err := changeTree(ctx, p, create(mirrorRole), annotate(mirrorUser, role)); err != nil {
+	if _, err := pb.NewProjectClient(p).AddMember(ctx, &pb.AddMemberRequest{Project: shownTenant.project(), Principal: mirrorUser}); err != nil {
 		return err
 	}
-	for _, path := range []string{shownTenant.account(), shownTenant.project(), shownTenant.queue()} {
-		grant := &pb.GrantPermissionRequest{Path: path, Operations: []string{"Read"}, To: []string{mirrorRole}}
+	for _, path := range []string{shownTenant.account(), shownTenant.queue()} {
+		grant := &pb.GrantPermissionRequest{Path: path, Operations: []string{"Read"}, To: []string{mirrorUser}}
 		if _, err := pb.NewPermissionClient(p).Grant(ctx, grant); err != nil {
 			return err
 		}

@@ -169,14 +169,16 @@ func (m *mirror) checkChange(change *pb.FeedChange) error {
 // finish catches up, and compares the copy with the lists. Holds and allocations go on expiring after the load has
 // stopped, so it tries until the lists are the same before and after it has caught up.
 func (m *mirror) finish(ctx context.Context) error {
+	var lastErr error
 	for m.violation == nil {
 		truth, isStable, err := m.catchUpBetweenLists(ctx)
 		if isStable && m.violation == nil {
 			return m.copy.compare(truth)
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("it did not catch up: %w", errors.Join(err, ctx.Err()))
+			return fmt.Errorf("it did not catch up: %w", errors.Join(lastErr, ctx.Err()))
 		}
+		lastErr = err
 		m.moveOn(err)
 	}
 	return m.violation
