@@ -79,6 +79,6 @@ func SettingFeedReader(v *command.ReadView, under path.Path) command.FeedReader 
 		if !isUnder(shown.Path) && !slices.ContainsFunc(shown.Related, isUnder) {
 			return nil
 		}
-		return &pb.FeedChange{Key: shown.Path, Action: shown.Action, Setting: shown}
+		return &pb.FeedChange{Key: shown.Path, Action: shown.Action, Setting: shown, By: viewer.redactor.Of(line.Principal)}
 	}
 }

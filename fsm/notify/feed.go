@@ -33,8 +33,8 @@ func checkFeedSettings(stored *Destination, req *pb.PutWebhookRequest) error {
 	switch {
 	case len(req.Changes) > 0 && len(req.Events) > 0:
 		return fault.Invalid.New("a webhook gets either events or changes: create one webhook for each")
-	case len(req.Changes) == 0 && req.Cursor != "":
-		return fault.Invalid.New("only a webhook for changes has a cursor")
+	case len(req.Changes) == 0 && req.StartAt != "":
+		return fault.Invalid.New("only a webhook for changes can start at a cursor")
 	case len(req.Changes) > maxListed:
 		return fault.Invalid.New("too many kinds of changes: %d given, and the limit is %d", len(req.Changes), maxListed)
 	case stored.Name != "" && stored.FollowsFeed() != (len(req.Changes) > 0):
@@ -47,10 +47,10 @@ func checkFeedSettings(stored *Destination, req *pb.PutWebhookRequest) error {
 func (d *Destination) followFeed(tx *command.Tx, req *pb.PutWebhookRequest) {
 	d.Changes = slices.Compact(slices.Sorted(slices.Values(req.Changes)))
 	switch {
-	case req.Cursor == api.FeedNow, req.Cursor == "" && d.Cursor == "":
+	case req.StartAt == api.FeedNow, req.StartAt == "" && d.Cursor == "":
 		d.setCursor(tx, strconv.FormatUint(tx.Index, 10))
-	case req.Cursor != "":
-		d.setCursor(tx, req.Cursor)
+	case req.StartAt != "":
+		d.setCursor(tx, req.StartAt)
 	}
 }
 

@@ -72,7 +72,7 @@ func (in *pageInbox) want(t *testing.T, transfers ...string) {
 
 func (s *followSite) putJournalWebhook(in *pageInbox, cursor string) {
 	s.t.Helper()
-	succeeds(s.t)(s.Operator().Notify.PutWebhook(s.t.Context(), &pb.PutWebhookRequest{Name: "books", Url: in.url, Changes: []string{"journal"}, Cursor: cursor}))
+	succeeds(s.t)(s.Operator().Notify.PutWebhook(s.t.Context(), &pb.PutWebhookRequest{Name: "books", Url: in.url, Changes: []string{"journal"}, StartAt: cursor}))
 }
 
 func (s *followSite) onlyDestination() *pb.NotificationDestination {

@@ -180,8 +180,10 @@ type FeedChange struct {
 	// With the action "consumer", it has only the project and the resource whose records must be listed again.
 	Usage *CountedUsage `protobuf:"bytes,8,opt,name=usage,proto3" json:"usage,omitempty"`
 	// The job as Job.List shows it.
-	Job           *JobDescription `protobuf:"bytes,9,opt,name=job,proto3" json:"job,omitempty"`
-	Erasure       *Erasure        `protobuf:"bytes,10,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	Job     *JobDescription `protobuf:"bytes,9,opt,name=job,proto3" json:"job,omitempty"`
+	Erasure *Erasure        `protobuf:"bytes,10,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	// For a setting: the principal who changed it, as the audit log shows it.
+	By            string `protobuf:"bytes,11,opt,name=by,proto3" json:"by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -286,6 +288,13 @@ func (x *FeedChange) GetErasure() *Erasure {
 	return nil
 }
 
+func (x *FeedChange) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
 var File_acquired_v1_feed_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_feed_proto_rawDesc = "" +
@@ -299,7 +308,7 @@ const file_acquired_v1_feed_proto_rawDesc = "" +
 	"\x13FeedChangesResponse\x121\n" +
 	"\achanges\x18\x01 \x03(\v2\x17.acquired.v1.FeedChangeR\achanges\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x12\n" +
-	"\x04done\x18\x03 \x01(\bR\x04done\"\x96\x03\n" +
+	"\x04done\x18\x03 \x01(\bR\x04done\"\xac\x03\n" +
 	"\n" +
 	"FeedChange\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1d\n" +
@@ -313,7 +322,8 @@ const file_acquired_v1_feed_proto_rawDesc = "" +
 	"\x05usage\x18\b \x01(\v2\x19.acquired.v1.CountedUsageB\x04\x80\xa6&\x01R\x05usage\x123\n" +
 	"\x03job\x18\t \x01(\v2\x1b.acquired.v1.JobDescriptionB\x04\x80\xa6&\x01R\x03job\x124\n" +
 	"\aerasure\x18\n" +
-	" \x01(\v2\x14.acquired.v1.ErasureB\x04\x80\xa6&\x01R\aerasure2\xad\x01\n" +
+	" \x01(\v2\x14.acquired.v1.ErasureB\x04\x80\xa6&\x01R\aerasure\x12\x14\n" +
+	"\x02by\x18\v \x01(\tB\x04\x80\xa6&\x01R\x02by2\xad\x01\n" +
 	"\x04Feed\x12Q\n" +
 	"\aChanges\x12\x1f.acquired.v1.FeedChangesRequest\x1a .acquired.v1.FeedChangesResponse\"\x03\x90\x02\x01\x12R\n" +
 	"\x06Follow\x12\x1f.acquired.v1.FeedChangesRequest\x1a .acquired.v1.FeedChangesResponse\"\x03\x90\x02\x010\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"

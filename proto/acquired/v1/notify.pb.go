@@ -186,9 +186,9 @@ type PutWebhookRequest struct {
 	NewSecret bool `protobuf:"varint,5,opt,name=new_secret,json=newSecret,proto3" json:"new_secret,omitempty"`
 	// The kinds of Feed.Changes to send as pages, instead of events. The webhook sees what an operator sees.
 	Changes []string `protobuf:"bytes,6,rep,name=changes,proto3" json:"changes,omitempty"`
-	// With changes: where to continue, as in Feed.Changes. Empty keeps the place of an existing webhook, and is
-	// "now" for a new one.
-	Cursor string `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// With changes: a cursor of Feed.Changes from which to continue. Empty keeps the place of an existing
+	// webhook, and is "now" for a new one.
+	StartAt string `protobuf:"bytes,7,opt,name=start_at,json=startAt,proto3" json:"start_at,omitempty"`
 	// Removes the stored settings that the request leaves out. Otherwise such a request is refused.
 	Replace       bool `protobuf:"varint,100,opt,name=replace,proto3" json:"replace,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -267,9 +267,9 @@ func (x *PutWebhookRequest) GetChanges() []string {
 	return nil
 }
 
-func (x *PutWebhookRequest) GetCursor() string {
+func (x *PutWebhookRequest) GetStartAt() string {
 	if x != nil {
-		return x.Cursor
+		return x.StartAt
 	}
 	return ""
 }
@@ -1501,7 +1501,7 @@ const file_acquired_v1_notify_proto_rawDesc = "" +
 	"\x06events\x18\a \x03(\tR\x06events\x12\x18\n" +
 	"\areplace\x18d \x01(\bR\areplace\"-\n" +
 	"\x15PutMailServerResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"\xcc\x01\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\xcf\x01\n" +
 	"\x11PutWebhookRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x0e\n" +
@@ -1509,8 +1509,8 @@ const file_acquired_v1_notify_proto_rawDesc = "" +
 	"\x06events\x18\x04 \x03(\tR\x06events\x12\x1d\n" +
 	"\n" +
 	"new_secret\x18\x05 \x01(\bR\tnewSecret\x12\x18\n" +
-	"\achanges\x18\x06 \x03(\tR\achanges\x12\x16\n" +
-	"\x06cursor\x18\a \x01(\tR\x06cursor\x12\x18\n" +
+	"\achanges\x18\x06 \x03(\tR\achanges\x12\x19\n" +
+	"\bstart_at\x18\a \x01(\tR\astartAt\x12\x18\n" +
 	"\areplace\x18d \x01(\bR\areplace\"G\n" +
 	"\x12PutWebhookResponse\x12\x1b\n" +
 	"\x06secret\x18\x01 \x01(\tB\x03\x80\x01\x01R\x06secret\x12\x14\n" +

@@ -27,13 +27,13 @@ func (a *api) resolveFeedRequest(ctx context.Context, req *pb.PutWebhookRequest)
 	if len(req.Changes) == 0 {
 		return nil
 	}
-	_, err := rpc.Read(ctx, a.server, feed.Changes, &pb.FeedChangesRequest{Kinds: req.Changes, Cursor: req.Cursor, Limit: 1})
-	if err != nil || req.Cursor != protoapi.FeedOldest {
+	_, err := rpc.Read(ctx, a.server, feed.Changes, &pb.FeedChangesRequest{Kinds: req.Changes, Cursor: req.StartAt, Limit: 1})
+	if err != nil || req.StartAt != protoapi.FeedOldest {
 		return err
 	}
 	v := a.server.View(command.Caller{})
 	defer v.Close()
-	req.Cursor = feed.OldestCursor(v, req.Changes)
+	req.StartAt = feed.OldestCursor(v, req.Changes)
 	return nil
 }
 

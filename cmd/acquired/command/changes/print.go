@@ -2,6 +2,7 @@ package changes
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -34,6 +35,12 @@ func summaryOf(change *pb.FeedChange) string {
 	switch {
 	case change.Setting != nil:
 		words = []string{change.Setting.Kind, change.Setting.Name}
+		if change.Action == "change" {
+			for _, field := range change.Setting.Fields {
+				words = append(words, fmt.Sprintf("(%s: %s -> %s)", field.Name, cmp.Or(field.Before, "none"), cmp.Or(field.After, "none")))
+			}
+		}
+		words = append(words, "by", change.By)
 	case change.Journal != nil:
 		e := change.Journal
 		return fmt.Sprintf("%s of %s %s from %s to %s", e.Kind, e.Amount, e.Asset, e.Debit, e.Credit)

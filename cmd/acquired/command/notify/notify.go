@@ -72,7 +72,7 @@ With --changes, it posts pages of the feed instead: see acquired changes.`,
 			"event=events": eventHelp,
 			"new-secret":   "replace the signing secret",
 			"changes":      "send this kind of change instead of events: setting, journal, usage, job or erased; may be repeated",
-			"cursor":       "with --changes: continue from this cursor, now or oldest (default: where the webhook is, or now)",
+			"start-at":     "with --changes: continue from this cursor, now or oldest (default: where the webhook is, or now)",
 		},
 		Says: "Saved webhook {name}. Its signing secret is {secret}",
 	}.With(g, req)
