@@ -20,11 +20,11 @@ var paidResources = input{
 // usage that the project's allocations do not cover. A cap limits how much one member can spend.
 var fundsActions = merged(accountStateActions, map[string]action{
 	"set-payer": {
-		title: "Set a payer for {project}", call: pb.Project_SetPayer_FullMethodName, allowed: maySetPayer, facts: payerFacts,
+		title: "Set a payer for {project}", call: pb.Project_SetPayer_FullMethodName, allowed: maySetPayer, facts: newPayerFacts,
 		intro: "A payer pays for what the project's allocations do not cover. It replaces the other payers of its resources. " +
 			"To give a payer another budget or last day, choose Change beside it on the project's page.",
 		inputs: []input{
-			inProject,
+			inProject, ofWrongPayer,
 			{
 				field: "accounts", as: "source", label: "Account", help: "Several, separated by commas, pay in turn. Open a new one under Accounts.",
 				under: "/account", suggest: suggestNodes("/account", isAllocationAccount),
@@ -36,7 +36,7 @@ var fundsActions = merged(accountStateActions, map[string]action{
 			{field: "keep_others", label: "Keep the other payers", help: "They resume after the last day, and those of resources below these stay."},
 			{field: "replace", label: "Confirm the replacement", help: "Drops a last day, shares or a scheduled payer, which is otherwise refused."},
 		},
-		initial: keepPayersOfSomeResources,
+		initial: newPayerDefaults, complete: completeReplacedPeriod,
 		prepare: prepareNewPayer, send: sendPayer, answer: newPayerAnswer, next: toProject,
 	},
 	"change-payer": {

@@ -155,6 +155,20 @@ func TestSortingAndSelectingFiles(t *testing.T) {
 	})
 }
 
+func TestARecipientCannotTrashWithoutConfirmationOrUndo(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startWithFolders(t)
+		logIn(t, cluster, "/user/mia").get("/files/?path="+rawFolder).says(t, "Trash selected")
+		shared := "share:" + shareAs(t, cluster, "/user/mia", withSam(rawFolder, "Read", "Write")) + "/"
+		sam := logIn(t, cluster, "/user/sam")
+		listing := sam.get("/files/?path=" + shared)
+		listing.says(t, "Download selected", "!Trash selected")
+		sam.withSelected(listing, "/files/trash", "march/").says(t, "Nothing was done", "open each file or folder", "march/ 0 B")
+		sam.moveToTrash(shared+"march/").says(t, "to the trash", "This folder is empty")
+	})
+}
+
 func TestDownloadSavesAFileThatABrowserCouldShow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -45,6 +46,89 @@ func startUndoing(t *testing.T) (*meteredCentre, *browser) {
 	return c, admin
 }
 
+// wantPayers checks all periods of the payers of /project/p, whose days are in one month.
+func (c *meteredCentre) wantPayers(want ...string) {
+	c.t.Helper()
+	res, err := c.Operator().Project.Payers(c.t.Context(), &pb.PayersRequest{Project: "/project/p", History: true})
+	check(c.t)(res, err)
+	clock := func(nanos int64) string {
+		if nanos == 0 {
+			return "never"
+		}
+		return time.Unix(0, nanos).UTC().Format("02 15:04")
+	}
+	var got []string
+	for _, payer := range res.Payers {
+		got = append(got, payer.Accounts[0]+" "+clock(payer.FromUnixNanos)+" to "+clock(payer.UntilUnixNanos))
+	}
+	if !slices.Equal(got, want) {
+		c.t.Errorf("the payers are %q, want %q", got, want)
+	}
+}
+
+// openReplace opens the form that replaces the payer with an id.
+func (b *browser) openReplace(id string) page {
+	b.t.Helper()
+	for _, link := range b.get("/projects/p").elements(b.t, "a") {
+		if target, _ := attributeOf(link, "href"); strings.HasSuffix(target, "wrong-payer="+id) {
+			return b.get(target)
+		}
+	}
+	b.t.Fatalf("no link replaces payer %s", id)
+	return page{}
+}
+
+func TestReplacingAPayerLeavesTheRestOfItsDay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(14 * time.Hour) // in virtual time
+		c, admin := startUndoing(t)
+		admin.openAccount("right")
+		for _, name := range []string{"a", "b", "c"} {
+			admin.openAccount(name)
+			admin.submit(admin.get("/do/set-payer?project=/project/p"), "source", name).says(t, "as a payer")
+			time.Sleep(30 * time.Second)
+			c.use("/project/p", "/user/member", 0, 10)
+			c.settle("/project/p")
+			time.Sleep(30 * time.Second)
+		}
+		opened := admin.openReplace("2")
+		opened.says(t, "from 15 Jan 2000, 14:01 UTC to 15 Jan 2000, 14:02 UTC")
+		replace := opened.onlyForm(t).with("source", "right")
+		project := admin.sendForm("", replace)
+		c.wantPayers("/account/a 01 00:00 to 15 14:01", "/account/right 15 14:01 to 15 14:02", "/account/c 15 14:02 to never")
+
+		move := admin.followLink(project, "Move paid charges").onlyForm(t)
+		admin.sendForm("", move.with("reason", "the wrong grant")).says(t, "Moved the charges")
+		for account, want := range map[string]string{"a": "-10.00", "b": "0.00", "right": "-10.00", "c": "-10.00"} {
+			c.wantBalance("/account/"+account, want)
+		}
+		admin.sendForm("", replace.with("once", "another")).want(t, http.StatusNotFound, "already been replaced")
+
+		edited := admin.openReplace("4").onlyForm(t).with("source", "b").with("start", typedDay(-1))
+		admin.sendForm("", edited).says(t, "as a payer")
+		c.wantPayers("/account/a 01 00:00 to 14 00:00", "/account/b 14 00:00 to 15 14:02", "/account/c 15 14:02 to never")
+	})
+}
+
+func TestAReplacementKeepsAPlannedLastDay(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		lastDay int
+		want    string
+	}{"past": {-2, "14 00:00"}, "future": {2, "18 00:00"}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, admin := startUndoing(t)
+				c.payerOfP("/account/wrong", -5, test.lastDay)
+				admin.openAccount("right")
+				admin.sendForm("", admin.openReplace("1").onlyForm(t).with("source", "right")).says(t, "as a payer")
+				c.wantPayers("/account/right 10 00:00 to " + test.want)
+			})
+		})
+	}
+}
+
 func TestAWrongPayerIsReplacedAndRefunded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -62,8 +146,9 @@ func TestAWrongPayerIsReplacedAndRefunded(t *testing.T) {
 		c.wantBalance("/account/wrong", "-500.00")
 
 		replace := admin.followLabelled(project, "Replace the payer").onlyForm(t)
-		project = admin.sendForm("", replace.with("source", "right").with("end", ""))
+		project = admin.sendForm("", replace.with("source", "right"))
 		project.says(t, "from 1 Jan 2000", `choose "Move paid charges"`)
+		c.wantPayers("/account/right 01 00:00 to never")
 		move := admin.followLink(project, "Move paid charges")
 		move.says(t, "Nothing has been changed yet", "charged /account/right /project/p 500.00 EUR", "refunded /account/wrong /project/p 500.00 EUR")
 		c.wantBalance("/account/wrong", "-500.00")
@@ -106,12 +191,41 @@ func TestAMistypedPriceIsCorrected(t *testing.T) {
 		admin.sendForm("", correct.with("last-month", "1999-12")).refusesField(t, "last-month", "before the first")
 		admin.sendForm("", correct.with("preview", "on")).says(t, "refunded /account/grant /project/p 675.00 EUR")
 		c.wantBalance("/account/grant", "-750.00")
-		admin.sendForm("", correct).says(t, "Corrected the price of cpu to 25 EUR", "Later months still cost 250 EUR per hour")
+		admin.sendForm("", correct).says(t, "Corrected the price of cpu to 25 EUR for January 2000.", "Later months still cost 250 EUR per hour")
 		c.wantBalance("/account/grant", "-75.00")
 
 		exact := admin.followLabelled(admin.get("/claims/hpc"), "Correct the price of cpu").onlyForm(t)
 		admin.sendForm("", exact.with("price", "0.123456").with("reason", "again")).says(t, "to 0.123456 EUR")
 	})
+}
+
+func TestACorrectionNamesTheMonthsThatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct{ from, warning string }{
+		"wrong in January too": {"", "since the start, but this correction leaves out the months before February 2000"},
+		"wrong from February":  {"2000-02-01", "!leaves out"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(17*24*time.Hour - time.Minute) // in virtual time, so that February is about to start
+				c, admin := startUndoing(t)
+				admin.openAccount("grant")
+				admin.submit(admin.get("/do/set-payer?project=/project/p"), "source", "grant")
+				change := admin.followLabelled(admin.get("/claims/hpc"), "Change the price of cpu")
+				admin.saveEdited(change, "price", "250", "from", test.from).says(t, "Saved the price")
+				c.use("/project/p", "/user/member", 1, 3)
+				time.Sleep(2 * time.Minute)
+				c.use("/project/p", "/user/member", 0, 3)
+
+				correct := func() shownForm {
+					return admin.followLabelled(admin.get("/claims/hpc"), "Correct the price of cpu").onlyForm(t).with("price", "25").with("reason", "a typo")
+				}
+				admin.sendForm("", correct()).says(t, "to 25 EUR for February 2000.", test.warning)
+				both := correct().with("version", "0").with("first-month", "2000-01").with("last-month", "2000-02")
+				admin.sendForm("", both).says(t, "to 25 EUR for January 2000 to February 2000.")
+			})
+		})
+	}
 }
 
 func TestAPriceAppliesFromItsFirstDay(t *testing.T) {
@@ -125,6 +239,7 @@ func TestAPriceAppliesFromItsFirstDay(t *testing.T) {
 			return admin.saveEdited(admin.get("/do/change-price?resource=/resource/hpc&plan=basic&metric=cpu&asset=EUR"), typed...)
 		}
 		change("price", "100", "from", typedDay(2)).says(t, "It applies from "+shownDay(2))
+		admin.followLabelled(admin.get("/claims/hpc"), `Change the price of cpu"`).says(t, "at once if nothing has used the plan and no later price is scheduled")
 		prices := change("price", "19")
 		prices.says(t, "It applies from "+shownDay(1), "This price lasts until "+shownDay(2)+", 00:00 UTC, when the scheduled one takes over")
 		admin.saveEdited(admin.followLabelled(prices, "Change the price of cpu from "+shownDay(1)), "price", "10").says(t, "It applies from "+shownDay(1))
@@ -150,6 +265,27 @@ func TestDiscountsAreSetAndRemoved(t *testing.T) {
 		admin.submit(open(), "free", "10 hours", "above-2", "100 hours", "price-2", "0.5").says(t, "1 EUR per hour each month, free up to 10 hour, 0.5 EUR above 100 hour")
 		open().says(t, "Present discounts each month, free up to 10 hour")
 		admin.submit(open()).says(t, "1 EUR per hour", "!free up to")
+	})
+}
+
+func TestTheDiscountsOfEveryCurrencyAndClassAreShown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, admin := startUndoing(t)
+		api, ctx, must := c.Operator(), t.Context(), check(t)
+		admin.submit(admin.get("/do/open-account"), "account", "francs", "asset", "CHF", "new-asset", "on", "overdraft", "0").says(t, "Opened")
+		set := func(revenue string, change *pb.PriceChange) {
+			must(api.Usage.SetPrice(ctx, &pb.SetPriceRequest{Resource: "/resource/hpc", Revenue: revenue, Prices: []*pb.PriceChange{change}}))
+		}
+		set("/account/francs", &pb.PriceChange{Price: "4 CHF"})
+		set("", &pb.PriceChange{Price: "3 EUR", Class: "external"})
+		// The standard price in EUR has no discount.
+		tier := &pb.UsageTier{Above: "100 hours", Prices: []*pb.UsagePrice{{Asset: "CHF", Amount: "2"}, {Asset: "EUR", Amount: "1"}}}
+		set("", &pb.PriceChange{Price: "1 EUR", Tiers: []*pb.UsageTier{tier}})
+
+		admin.get("/do/set-tiers?resource=/resource/hpc&plan=basic&metric=cpu&asset=EUR").says(t,
+			"in every currency and for every class", "Present discounts none", "Also replaced, in CHF each month, 2 CHF above 100 hour",
+			"Also replaced, in EUR for the class external each month, 1 EUR above 100 hour")
 	})
 }
 
@@ -249,6 +385,9 @@ func TestARequestForAPayerIsInWords(t *testing.T) {
 		c, admin := startUndoing(t)
 		admin.openAccount("grant")
 		manager := logIn(t, c.Cluster, "/user/manager")
+		const password = "four-or-five-long-words" // asker and approver cannot both be vouched for by the operator
+		check(t)(c.Operator().Identity.SetPassword(t.Context(), &pb.SetPasswordRequest{Principal: "/user/manager", Password: password}))
+		manager.post("/login", "principal", "manager", "password", password).want(t, http.StatusOK, "Log out")
 		form := manager.get("/do/set-payer?project=/project/p")
 		sent := manager.submit(form, "source", "grant", "most", "900", "keep_others", "on", "mode", "request", "unseen", "/account/grant", "why", "a new grant")
 		sent.says(t, "waiting for approval")
@@ -256,6 +395,10 @@ func TestARequestForAPayerIsInWords(t *testing.T) {
 		admin.get("/requests/").says(t, wish, "!most 900")
 		shown, _, _ := strings.Cut(admin.get("/requests/1").html, "<details>")
 		page{http.StatusOK, shown}.says(t, wish, "!most 900")
+
+		const approved = "up to 900 EUR a month, beside its other payers; approved up to 100 EUR a month"
+		admin.post("/requests/1", "answer", "amend", "amount", "100").says(t, approved)
+		admin.get("/requests/closed").says(t, approved)
 	})
 }
 

@@ -3,13 +3,16 @@ package console_test
 import (
 	"archive/zip"
 	"bytes"
+	"context"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"mime/multipart"
 	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	pb "acquired/proto/acquired/v1"
 )
@@ -42,6 +45,27 @@ func TestZipHasOnlyWhatTheUserMayRead(t *testing.T) {
 		}
 		if got := logIn(t, cluster, "/user/stranger").get(address).status; got != http.StatusForbidden && got != http.StatusNotFound {
 			t.Errorf("a stranger gets status %d, want a refusal", got)
+		}
+	})
+}
+
+func TestASecondZipDoesNotWaitForAStalledOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		mia := logIn(t, startWithDrive(t), "/user/mia")
+		content := make([]byte, 4<<20) // more than the connection buffers
+		check(t)(rand.NewChaCha8([32]byte{}).Read(content))
+		forms := mia.uploadFiles("large.bin", string(content)).shownForms(t, "post")
+		selected := forms[len(forms)-1].with("selected", "large.bin")
+
+		stalled, err := mia.PostForm(console+selected.action, selected.values)
+		check(t)(stalled, err)
+		defer stalled.Body.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		second, err := mia.postOnly(ctx, selected.action, selected)
+		if err != nil || second.Status != http.StatusOK || len(second.Body) < len(content) {
+			t.Errorf("got status %d, %d bytes and %v, want the whole zip", second.Status, len(second.Body), err)
 		}
 	})
 }

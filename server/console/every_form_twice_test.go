@@ -92,10 +92,11 @@ func (c *filledCentre) submitRepeatedly(t testing.TB, f shownForm) (refusal []st
 
 // acceptedSamples replace those of formSamples that filledCentre refuses, by form and input.
 var acceptedSamples = map[string]map[string]string{
-	"add-price":    {"revenue": "/account/centre/revenue/hpc"},
-	"grant-role":   {"principal": "/user/bo"},
-	"restore-file": {"to": ""},
-	"set-tiers":    {"free": "5 core-hours", "from": "2000-06-01"},
+	"add-price":       {"revenue": "/account/centre/revenue/hpc"},
+	"grant-role":      {"principal": "/user/bo"},
+	"grant-this-role": {"principal": "/user/bo"},
+	"restore-file":    {"to": ""},
+	"set-tiers":       {"free": "5 core-hours", "from": "2000-06-01"},
 }
 
 // formsRefusedInTheFixture lists the forms that filledCentre refuses, with what they would need.
@@ -145,10 +146,11 @@ func (b *browser) getAfterTerms(address string) page {
 func (c *filledCentre) submitTwice(t testing.TB, name, address string) (refusal []string) {
 	opened := c.admin.getAfterTerms(address)
 	forms := opened.shownForms(t, "post")
-	if len(forms) != 1 || forms[0].action != "/do/"+name {
+	at := slices.IndexFunc(forms, func(f shownForm) bool { return f.action == "/do/"+name }) // a notice can have an Undo form
+	if at < 0 {
 		return append(opened.messages(t), "it does not open")
 	}
-	f := fillIn(t, forms[0])
+	f := fillIn(t, forms[at])
 	for input, value := range acceptedSamples[name] {
 		f = f.with(input, value)
 	}

@@ -16,9 +16,11 @@ var undoneBy = map[string][]string{
 	"add-member":             {"change-member", "remove-member"},
 	"add-price":              {"change-price", "correct-price"},
 	"add-ssh-key":            {"remove-ssh-key"},
+	"adopt-share":            {"end-share"},
 	"archive-project":        {"unarchive-project"},
 	"ask-for-project-review": {"waive-project-review"},
 	"create-access-key":      {"revoke-access-key"},
+	"create-drive":           {"remove-drive"},
 	"create-folder":          {"remove-file"},
 	"create-project":         {"change-project", "archive-project", "remove-project"},
 	"create-resource":        {"change-price", "remove-resource"},
@@ -31,6 +33,7 @@ var undoneBy = map[string][]string{
 	"grant-allocation":       {"increase-allocation", "reduce-allocation", "extend-allocation", "cancel-allocation"},
 	"grant-permission":       {"revoke-permission"},
 	"grant-role":             {"revoke-role"},
+	"grant-this-role":        {"revoke-role"},
 	"invite-guest":           {"revoke-invitation"},
 	"open-account":           {"change-account", "freeze-account", "close-account"},
 	"publish-file":           {"end-share"},
@@ -47,8 +50,7 @@ var undoneBy = map[string][]string{
 
 // notUndone lists the other forms that create something, with the reason why no form ends it.
 var notUndone = map[string]string{
-	"create-drive":    "a drive is removed on the command line",
-	"separate-folder": "the same holds for the drive that it makes, and the form says so",
+	"separate-folder": "remove-drive requires an empty drive, so it cannot make this a folder again, and the form says so",
 	"prepay-drive":    "a prepaid term is a purchase",
 	"lend-key":        "the credentials expire",
 	"mail-statements": "mail cannot be recalled",
@@ -104,6 +106,7 @@ func TestAPageLinksToEveryFormThatUndoes(t *testing.T) {
 		refund, _ := c.openAt(t, "/do/refund-slurm-job?resource=/resource/hpc&run=5000-1")
 		c.preferLinksOf(t, c.admin.sendForm("", fillIn(t, refund)))
 		c.preferLinksOf(t, c.admin.get("/files/?path=/drive/p/d/notes.txt"))
+		c.preferLinksOf(t, c.admin.get("/files/?path=/drive/p/spare/"))
 		c.crawl(t)
 		for name, undoing := range undoneBy {
 			for _, form := range undoing {

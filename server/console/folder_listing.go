@@ -160,8 +160,15 @@ func withSelection(act func(*visit, selection) error) func(*visit) error {
 	}
 }
 
+// TrashesSelection reports whether the listing has a button that trashes the selected rows. That asks for no
+// confirmation, so it requires Undo, which the recipient of a share lacks.
+func (p folderPage) TrashesSelection() bool { return p.Writable && shareID(p.Path) == "" }
+
 // trashSelection moves all of it to the trash, or nothing.
 func trashSelection(v *visit, chosen selection) error {
+	if shareID(chosen.folder) != "" {
+		return fault.Invalid.New("you cannot undo a removal from a shared folder, so open each file or folder, and move it to the trash there")
+	}
 	req := &pb.DriveOpRequest{}
 	for _, path := range chosen.paths {
 		req.Steps = append(req.Steps, &pb.FileStep{Step: &pb.FileStep_Remove{Remove: path}})
@@ -173,6 +180,8 @@ func trashSelection(v *visit, chosen selection) error {
 	v.offerUndo(chosen.folder, removed)
 	return v.confirm("Moved "+countItems(len(chosen.paths))+" to the trash.", filePage(chosen.folder))
 }
+
+const zipPath = "/files/zip"
 
 // zipSelection sends it as one file, which may outlast pageTimeout.
 func zipSelection(v *visit, chosen selection) error {

@@ -87,7 +87,7 @@ func (s *submissions) forget(key submissionKey) {
 func (s *site) answerOnce(handle http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		session := s.cookie(r, sessionCookie)
-		if r.Method != http.MethodPost || r.PostForm.Get("once") == "" || session == "" {
+		if r.Method != http.MethodPost || r.PostForm.Get("once") == "" || session == "" || isTransfer(r) {
 			handle(w, r)
 			return
 		}
@@ -113,6 +113,10 @@ func (s *site) answerOnce(handle http.HandlerFunc) http.HandlerFunc {
 		}
 	}
 }
+
+// isTransfer reports whether a form streams files. That must stop when the browser leaves, and a second one must not
+// wait for the first.
+func isTransfer(r *http.Request) bool { return r.URL.Path == zipPath || r.URL.Path == uploadPath }
 
 // repeatAnswer sends an answer again. A page can show a secret, so it requires that the session is still valid. A
 // redirect does not, because the form itself may have ended the session.

@@ -42,7 +42,7 @@ func billRefOf(vs values) (billRef, error) {
 }
 
 func (b billRef) String() string {
-	return resourceName(b.resource) + " in " + b.month.Format("January 2006")
+	return resourceName(b.resource) + " in " + monthName(b.month)
 }
 
 func (b billRef) previewMove(v *visit) (*pb.ReassignResponse, error) {

@@ -44,18 +44,6 @@ func (p payerView) Form(action string) string {
 	return formAddress(action, "project", p.Project, "id", payerRef{p.Project, p.Id}.number(), "asset", p.Asset)
 }
 
-// ReplaceAddress returns the address of the form that gives the payer's days and resources to another account.
-func (p payerView) ReplaceAddress() string {
-	given := []string{"project", p.Project, "start", dateInput(p.FromUnixNanos), "most", money(p.Most, ""), "keep_others", "on"}
-	if !slices.Contains(p.Resources, "/resource") {
-		given = append(given, "resources", resourceNames(p.Resources))
-	}
-	if p.UntilUnixNanos != 0 {
-		given = append(given, "end", dateInput(p.UntilUnixNanos-1))
-	}
-	return formAddress("set-payer", given...)
-}
-
 // maxEndedPayers limits the ended payers on a project's page.
 const maxEndedPayers = 10
 

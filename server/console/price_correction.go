@@ -28,7 +28,7 @@ var correctPrice = action{
 		{field: "class", fixed: true, optional: true},
 		{field: "version", label: "Wrong price", listed: true, options: correctableVersions},
 		{field: "price", label: "Right price of one unit", kind: &kind{read: readCorrectedPrice}},
-		{as: "first-month", label: "First month", kind: monthKind},
+		{as: "first-month", label: "First month", help: "Earlier months keep the wrong price.", kind: monthKind},
 		{as: "last-month", label: "Last month", help: "Leave it empty to correct one month.", kind: monthKind, optional: true},
 		{field: "reason", label: "Reason", help: "For the audit log and the monthly file."},
 	},
@@ -122,36 +122,66 @@ func correctedPriceFacts(_ *visit, vs values) ([]field, error) {
 	return []field{{"Resource", resourceName(price.resource)}, {"Price list", price.plan}, {"Class", price.class}}, nil
 }
 
+// correctedMonths returns the starts of the first and the last month of the form.
+func correctedMonths(vs values) (first, last time.Time, err error) {
+	first, err = typedMonth(vs, "first-month")
+	if err != nil || vs["last-month"] == "" {
+		return first, first, err
+	}
+	last, err = typedMonth(vs, "last-month")
+	if err == nil && last.Before(first) {
+		err = fault.Invalid.New("the last month must not be before the first").With("field", "last-month")
+	}
+	return first, last, err
+}
+
 func completeCorrectedPrice(_ *visit, vs values, m proto.Message) error {
-	first, err := typedMonth(vs, "first-month")
+	first, last, err := correctedMonths(vs)
 	if err != nil {
 		return err
-	}
-	last := first
-	if vs["last-month"] != "" {
-		if last, err = typedMonth(vs, "last-month"); err != nil {
-			return err
-		}
-	}
-	if last.Before(first) {
-		return fault.Invalid.New("the last month must not be before the first").With("field", "last-month")
 	}
 	req := m.(*pb.CorrectPriceRequest)
 	req.FromUnixNanos, req.UntilUnixNanos = first.UnixNano(), last.AddDate(0, 1, 0).UnixNano()
 	return nil
 }
 
-// correctedPriceAnswer warns if later usage would be charged at another price than the corrected one.
+func monthName(month time.Time) string { return month.Format("January 2006") }
+
+// warnOfEarlierMonths returns a warning if the corrected version started before the first corrected month.
+func warnOfEarlierMonths(v *visit, vs values, first time.Time) []string {
+	price := priceRefOf(vs)
+	versions, _ := fetchAll("prices", v.plansOf(price.resource, price.plan)) // a failed lookup only drops the warning
+	for _, version := range versions {
+		if strconv.Itoa(int(version.Version)) != vs["version"] || version.FromUnixNanos >= first.UnixNano() {
+			continue
+		}
+		since := "the start"
+		if version.FromUnixNanos != 0 {
+			since = day(version.FromUnixNanos)
+		}
+		return []string{"this price has applied since " + since + ", but this correction leaves out the months before " + monthName(first) +
+			": if they were charged wrongly too, correct it again with an earlier first month"}
+	}
+	return nil
+}
+
+// correctedPriceAnswer names the months, and warns if earlier or later usage may have another price than the corrected one.
 func correctedPriceAnswer(v *visit, vs values, res proto.Message) (done string, warnings []string) {
 	price := priceRefOf(vs)
 	corrected := money(vs["price"], price.asset)
-	done = "Corrected the price of " + price.metric + " to " + corrected + "."
+	first, last, _ := correctedMonths(vs) // the request was made from them
+	months := monthName(first)
+	if last.After(first) {
+		months += " to " + monthName(last)
+	}
+	done = "Corrected the price of " + price.metric + " to " + corrected + " for " + months + "."
+	warnings = warnOfEarlierMonths(v, vs, first)
 	if res.(*pb.CorrectPriceResponse).Continues {
 		done += " The remaining projects are being corrected in the background."
 	}
 	// The correction has already succeeded, so a failed lookup only drops the warning.
 	if next, err := price.nextVersion(v); err == nil && money(price.amountIn(next), price.asset) != corrected {
-		warnings = []string{"later months still cost " + price.describeIn(next) + `: if that is wrong too, choose "Change" beside the price`}
+		warnings = append(warnings, "later months still cost "+price.describeIn(next)+`: if that is wrong too, choose "Change" beside the price`)
 	}
 	return done, warnings
 }

@@ -19,9 +19,9 @@ import (
 const tiersInForm = 3
 
 var setTiers = action{
-	title: "Set the discounts of {metric} in {asset}", call: pb.Usage_SetPrice_FullMethodName, allowed: requires("Admin", "resource"),
+	title: "Set the discounts of {metric}", call: pb.Usage_SetPrice_FullMethodName, allowed: requires("Admin", "resource"),
 	intro: "Each project can get an amount for free each month, and lower prices above some quantities (tiers). " +
-		"This form replaces all present discounts, so an empty one removes them.",
+		"This form replaces all present discounts, in every currency and for every class, so an empty one removes them.",
 	inputs: slices.Concat(
 		[]input{
 			ofResource, {field: "plan", fixed: true}, {field: "prices.0.metric", fixed: true}, {field: "prices.0.asset", fixed: true},
@@ -61,14 +61,27 @@ func tierDefaults(v *visit, vs values) (values, error) {
 	return values{"subprojects": "on"}, nil
 }
 
+// tierFacts shows the discounts of all prices of the metric, because they share its tiers.
 func tierFacts(v *visit, vs values) ([]field, error) {
 	price := priceRefOf(vs)
 	version, err := price.nextVersion(v)
 	if err != nil {
 		return nil, err
 	}
-	discounts := pricing.DescribeTiers(pricing.FindMetric(version, price.metric), price.amountIn(version), price.asset)
-	return []field{{"Resource", resourceName(price.resource)}, {"Price", price.describeIn(version)}, {"Present discounts", cmp.Or(discounts, "none")}}, nil
+	metric := pricing.FindMetric(version, price.metric)
+	discounts := pricing.DescribeTiers(metric, price.amountIn(version), price.asset)
+	facts := []field{{"Resource", resourceName(price.resource)}, {"Price", price.describeIn(version)}, {"Present discounts", cmp.Or(discounts, "none")}}
+	for _, other := range pricing.AllPrices(metric) {
+		if other.Asset == price.asset && other.Class == price.class {
+			continue
+		}
+		label := "Also replaced, in " + other.Asset
+		if other.Class != "" {
+			label += " for the class " + other.Class
+		}
+		facts = append(facts, field{label, cmp.Or(pricing.DescribeTiers(metric, other.Amount, other.Asset), "no discounts")})
+	}
+	return facts, nil
 }
 
 // completeTiers drops the tiers that were left empty, and repeats the stored price, which the API requires.

@@ -57,7 +57,7 @@ var resourceActions = map[string]action{
 	"change-price": {
 		title: "Change the price of {metric} in {asset}", call: pb.Usage_SetPrice_FullMethodName, allowed: requires("Admin", "resource"),
 		inputs: changedPriceInputs(
-			input{field: "from_unix_nanos", label: "First day", help: "In UTC. The default is tomorrow, or at once if nothing has used the plan.", optional: true, onlySchedules: true},
+			input{field: "from_unix_nanos", label: "First day", help: "In UTC. The default is tomorrow, or at once if nothing has used the plan and no later price is scheduled.", optional: true, onlySchedules: true},
 		),
 		detour:  correctionDetour,
 		current: currentPrice, facts: planFacts, complete: completePrice,

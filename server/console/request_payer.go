@@ -31,6 +31,9 @@ func payerHeadline(r *pb.AskedCommand) string {
 	if r.UntilUnixNanos == 0 {
 		verb = " asked "
 	}
+	if r.ApprovedAmount != "" { // the message keeps the budget that was asked for
+		wish += "; approved " + describeBudget(r.ApprovedAmount, r.Asset)
+	}
 	if r.AwaitsAnswer {
 		wish += "; a question is waiting for an answer"
 	}

@@ -40,7 +40,7 @@ const steps = {
     await user.submit('End payer');
     await user.inspect('ended-payer');
     await user.follow('Replace the payer');
-    await user.submit('Save', { Account: 'centre/right', 'Last day': '' });
+    await user.submit('Save', { Account: 'centre/right' });
     await user.sees('No money has moved');
     await user.follow('Move paid charges');
     await user.sees(/charged \/account\/centre\/right .*500\.00 EUR/, /refunded \/account\/centre\/wrong .*500\.00 EUR/);
