@@ -59,7 +59,9 @@ func candidates(v *kv.View, words []string, under, after path.Path) iter.Seq[*tr
 		if after != "" {
 			start = max(after, under) // a scan with any cursor leaves out the directory itself
 		}
+		meter := kv.MeterOf(v)
 		for _, u := range searchTextsOf(v).users {
+			meter.Charge(1) // so that a long scan waits for a lane
 			isCandidate := containsAll(u.folded, words) && u.path > start && under.Covers(u.path)
 			if isCandidate && !yield(tree.Find(v, u.path)) {
 				return
