@@ -135,8 +135,10 @@ func (ms *mirrors) keep(ctx context.Context, p *Process, node int) {
 	defer ms.mu.Unlock()
 	ctx, cancel := context.WithCancel(ctx)
 	context.AfterFunc(ms.stopped, cancel)
+	// The pages are small, so that many end within a log entry or between two kinds.
+	pageSizes := map[string]uint32{operator: uint32(2 + p.IntN(6)), mirrorUser: 1}
 	for i, caller := range []string{operator, mirrorUser} {
-		m := &mirror{conns: p.load.conns[caller], caller: caller, node: node, streams: (node+i)%2 == 0, pageSize: uint32(1 + p.IntN(50))}
+		m := &mirror{conns: p.load.conns[caller], caller: caller, node: node, streams: (node+i)%2 == 0, pageSize: pageSizes[caller]}
 		ms.all = append(ms.all, m)
 		ms.running.Go(func() { m.run(ctx) })
 	}
