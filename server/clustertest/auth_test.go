@@ -1004,7 +1004,7 @@ func TestHealthIsOpenReflectionIsNot(t *testing.T) {
 
 var knownServices = []string{
 	"acquired.state.v1.Peer", "acquired.v1.Acl", "acquired.v1.Allocation", "acquired.v1.Batch", "acquired.v1.Bucket", "acquired.v1.Claim", "acquired.v1.Cluster",
-	"acquired.v1.Config", "acquired.v1.Drive", "acquired.v1.History", "acquired.v1.Identity", "acquired.v1.Job", "acquired.v1.Ledger", "acquired.v1.Live",
+	"acquired.v1.Config", "acquired.v1.Drive", "acquired.v1.Feed", "acquired.v1.History", "acquired.v1.Identity", "acquired.v1.Job", "acquired.v1.Ledger", "acquired.v1.Live",
 	"acquired.v1.Notify", "acquired.v1.Oauth", "acquired.v1.People", "acquired.v1.Permission", "acquired.v1.Project", "acquired.v1.Request", "acquired.v1.Source", "acquired.v1.Usage",
 	"acquired.v1.UserLimit",
 	"grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection",

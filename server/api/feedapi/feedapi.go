@@ -15,19 +15,19 @@ import (
 // New returns the Feed service.
 func New(server *rpc.Server) rpc.Service {
 	return rpc.Service{
-		Register:    func(to grpc.ServiceRegistrar) { pb.RegisterFeedServer(to, &service{server: server}) },
+		Register:    func(to grpc.ServiceRegistrar) { pb.RegisterFeedServer(to, &api{server: server}) },
 		InsideCalls: []string{pb.Feed_Follow_FullMethodName},
 	}
 }
 
-type service struct {
+type api struct {
 	pb.UnimplementedFeedServer
 	server *rpc.Server
 }
 
 // Follow sends pages of changes as they happen.
-func (s *service) Follow(req *pb.FeedChangesRequest, stream grpc.ServerStreamingServer[pb.FeedChangesResponse]) error {
-	return s.server.FollowPages(stream.Context(), func(ctx context.Context, follower *rpc.PageFollower) error {
+func (a *api) Follow(req *pb.FeedChangesRequest, stream grpc.ServerStreamingServer[pb.FeedChangesResponse]) error {
+	return a.server.FollowPages(stream.Context(), func(ctx context.Context, follower *rpc.PageFollower) error {
 		var messageDue time.Time // when the stream must send a page, even an empty one
 		hasSentDone := false
 		for {
@@ -43,7 +43,7 @@ func (s *service) Follow(req *pb.FeedChangesRequest, stream grpc.ServerStreaming
 					return err
 				}
 				hasSentDone = page.Done
-				messageDue = s.server.NextProgress()
+				messageDue = a.server.NextProgress()
 			}
 			if page.Done {
 				follower.Wait(ctx, time.Until(messageDue))
