@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
@@ -239,14 +238,14 @@ func setRetention(tx *command.Tx, req *pb.SetHistoryRetentionRequest) (*pb.SetHi
 }
 
 func noteSetRetention(req *pb.SetHistoryRetentionRequest) *command.Note {
-	var parts []string
-	if req.Days != 0 || req.FeedDays == 0 {
-		parts = append(parts, fmt.Sprintf("the history of permissions for %d days", req.Days))
+	what := fmt.Sprintf("keep the history of permissions for %d days", req.Days)
+	switch {
+	case req.FeedDays != 0 && req.Days != 0:
+		what += fmt.Sprintf(" and the feed of changes for %d days", req.FeedDays)
+	case req.FeedDays != 0:
+		what = fmt.Sprintf("keep the feed of changes for %d days", req.FeedDays)
 	}
-	if req.FeedDays != 0 {
-		parts = append(parts, fmt.Sprintf("the feed of changes for %d days", req.FeedDays))
-	}
-	return &command.Note{What: "keep " + strings.Join(parts, " and "), Accounts: []path.Path{path.Root}}
+	return &command.Note{What: what, Accounts: []path.Path{path.Root}}
 }
 
 func errNoHistory() error {
