@@ -76,7 +76,9 @@ def _one_stream(transport: Transport, call: str, body: bytes, timeout: float | N
             yield message["response"]
 
 
-def follow_changes(transport: Transport, request: Mapping[str, object], timeout: float | None) -> Generator[types.FeedChangesResponse, None, None]:
+def follow_changes(
+    transport: Transport, request: Mapping[str, object], timeout: float | None
+) -> Generator[types.FeedChangesResponse, None, None]:
     """Implements Client.follow_changes."""
     transport = _never_going_back(transport)
     request, has_page = dict(request), False

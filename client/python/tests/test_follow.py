@@ -83,7 +83,7 @@ class FollowTest(unittest.TestCase):
             next(self.cluster.follow_changes(cursor="0"))
         self.assertEqual((raised.exception.kind, raised.exception.details["reason"]), ("conflict", "upgraded"))
 
-    def follow_amounts(self, cursor: str) -> Iterator[Decimal]:
+    def follow_amounts(self, cursor: str) -> Iterator[Decimal | None]:
         pages = self.cluster.follow_changes(cursor=cursor, kinds=["journal"], under=self.account)
         self.addCleanup(pages.close)
         return (change.journal.amount for page in pages for change in page.changes if change.journal)
