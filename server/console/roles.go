@@ -58,6 +58,9 @@ func rolesOf(user *pb.DescribeResponse) (roles []heldRole) {
 
 // isRole reports whether a node of the tree is a role.
 func isRole(n *pb.Node) bool {
+	if isProjectRole(n.GetPath()) { // the directories of these roles have the same kind as the roles
+		return strings.HasPrefix(fileName(n.Path), "+")
+	}
 	return strings.HasPrefix(n.GetPath(), "/role/") && n.Kind != "directory"
 }
 
