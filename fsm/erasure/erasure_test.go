@@ -18,6 +18,7 @@ import (
 	"acquired/fsm/core/personal"
 	"acquired/fsm/erasure"
 	"acquired/fsm/erasure/erasuretest"
+	"acquired/fsm/feed"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/ledger"
@@ -162,7 +163,8 @@ func TestEveryHookIsNeeded(t *testing.T) {
 	domains := fsm.Domains
 	defer func() { fsm.Domains = domains }()
 	for i, d := range domains {
-		if d.Personal == personal.ReferencesOnly {
+		// The feed's hook erases and exports nothing: it only saves the sweep from reading the index.
+		if d.Personal == personal.ReferencesOnly || d.Personal == feed.Personal {
 			continue
 		}
 		fsm.Domains = slices.Clone(domains)

@@ -93,7 +93,7 @@ func TestPruneEmptiesOnlyStatedLists(t *testing.T) {
 func TestAFormerManagerIsAMember(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t, lab)
-	c.wantChanges(node("/project/lab", "project: {manager: /user/bo}, members: [/user/bo, /user/cy]"), true,
+	c.wantChanges(node("/project/lab", "project: {manager: /user/bo}, members: [/user/bo, {principal: /user/cy, deputy: true}]"), true,
 		"change /project/lab project.manager /user/ann /user/bo", "remove /project/lab members[/user/ann]")
 }
 
@@ -134,7 +134,7 @@ func TestAFileStaysTrueWhileTimePasses(t *testing.T) {
 	t.Parallel()
 	file := strings.ReplaceAll(`nodes:
   /project/lab:
-    members: [{principal: /user/bo, end: THEN}, /user/cy]
+    members: [{principal: /user/bo, end: THEN}, {principal: /user/cy, deputy: true}]
     caps: {members: {/user/bo: 70}}
     payers:
       - {resources: [/resource], accounts: [/account/lab], end: THEN}
