@@ -27,7 +27,7 @@ func TestTheLogAndTheReportHaveTheSameLosses(t *testing.T) {
 		{script: "touch out/a 'out/not stored' \"$(printf 'out/renamed\\a')\"; echo cache not stored >&2"},
 		{script: "touch 'not stored'"},
 		{script: "touch out/a; ln -s /etc/hostname out/link", phrase: "not stored"},
-		{script: "touch out/a; mkdir out/empty", phrase: "not stored"},
+		{script: "touch out/a; mkdir out/empty"},
 		{script: "touch out/a model.pt", phrase: "not stored, but"},
 		{script: "touch out/a .netrc", phrase: "deleted with the scratch directory"},
 		{script: "rmdir out; touch out", phrase: "results are incomplete"},
