@@ -45,7 +45,7 @@ var examples = map[string]string{
 var mayBeEmpty = regexp.MustCompile(`(?i)\b(empty|default|optional|without|only|instead|0 to|if)\b`)
 
 // validWhenEmpty lists requests whose first field is optional, although its comment does not say so.
-var validWhenEmpty = []protoreflect.Name{"CheckManyRequest", "FindPeopleRequest", "InspectRequest"}
+var validWhenEmpty = []protoreflect.Name{"CheckManyRequest", "ExportConfigRequest", "FindPeopleRequest", "InspectRequest"}
 
 // isRequired reports whether a request is invalid without the field. Only the first field, which names the
 // subject of the call, can be required. It is optional in a paged call, or if its comment says so. A test
