@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
+	"acquired/fsm/feed"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/ledger"
@@ -295,10 +296,20 @@ func (c *centre) undoRestore() {
 	}
 }
 
+// readFeed returns the cursor after a page, and whether the feed gave one.
+func (c *centre) readFeed(cursor string) (next string, ok bool) {
+	page, err := fsmtest.Ask(c.Operator, feed.Changes, &pb.FeedChangesRequest{Cursor: cursor, Limit: 1})
+	return page.GetCursor(), err == nil
+}
+
 func (c *centre) restore(b *centreBackup) fsm.Restored {
 	hadGrant := c.hasGrant()
 	linesBefore := c.auditLines()
+	cursorBefore, hadFeed := c.readFeed("now")
 	restored := c.Restore(b.Backup)
+	if _, works := c.readFeed(cursorBefore); hadFeed && works {
+		c.violated("a cursor of the feed from before the restore still works")
+	}
 	c.log = append(c.log, fmt.Sprintf("restore index %d at %d, rebuild %v", b.index, restored.Index, restored.Rebuild))
 	for _, other := range c.backups {
 		other.superseded = other.superseded || restored.Rebuild && !b.hasOrigin && other.index > b.index

@@ -52,6 +52,9 @@ func TestFeedStreamIsWokenOnlyByItsChanges(t *testing.T) {
 		wait(t, time.Second)
 		s.payOne("/account/a")
 		f.wantPayments(t, served, "follow1")
+		// To describe that payment, the stream has read the bank's account, so the bank's next one wakes it once.
+		s.payOne("/account/b")
+		synctest.Wait()
 		runs := metric(t, s.Cluster, "node1", "acquired_followed_runs_total")
 		s.payOne("/account/b")
 		synctest.Wait()
