@@ -212,7 +212,8 @@ func (c *course) stateWithoutLogs() map[string]string {
 	c.View(func(v *command.ReadView) {
 		for key, value := range v.Dump() {
 			table, _, _ := strings.Cut(string(key), "\x00")
-			isLog := strings.Contains(table, "audit") || table == "user_limit/activity" // which counts everybody's writes
+			// The counts of activity and the index of the feed also record that somebody has written.
+			isLog := strings.Contains(table, "audit") || table == "user_limit/activity" || strings.HasPrefix(table, "feed/")
 			if !isLog && !strings.HasPrefix(table, "machine/") {
 				state[string(key)] = string(value)
 			}
