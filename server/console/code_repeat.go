@@ -66,8 +66,8 @@ func (a *rememberedAnswers[T]) answer(key repeatKey, submit func() (T, time.Dura
 func (a *rememberedAnswers[T]) findOrAdd(key repeatKey) (entry *rememberedAnswer[T], isNew bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if entry = a.answers[key]; entry != nil {
-		return entry, false
+	if known := a.answers[key]; known != nil {
+		return known, false
 	}
 	if a.answers == nil {
 		a.answers = make(map[repeatKey]*rememberedAnswer[T])

@@ -169,7 +169,8 @@ func (s *state) members(of *storedProject) (all []*pb.ProjectMember, err error) 
 			return nil, err
 		}
 		all = append(all, page.Members...)
-		if req.Cursor = page.Cursor; req.Cursor == "" {
+		req.Cursor = page.Cursor
+		if req.Cursor == "" {
 			break
 		}
 	}
@@ -239,7 +240,8 @@ func (s *state) caps(of *storedProject) (caps *configfile.Caps, err error) {
 			}
 		}
 		count += len(page.Members)
-		if req.Cursor = page.Cursor; req.Cursor == "" {
+		req.Cursor = page.Cursor
+		if req.Cursor == "" {
 			break
 		}
 	}
@@ -268,7 +270,8 @@ func (s *state) quotas(p path.Path) (all map[string]*configfile.Quota, err error
 			}
 			put(&all, limit.Resource, quota)
 		}
-		if req.Cursor = page.Cursor; req.Cursor == "" {
+		req.Cursor = page.Cursor
+		if req.Cursor == "" {
 			return all, nil
 		}
 	}
@@ -319,7 +322,8 @@ func (s *state) plans(p path.Path) (byName map[string]versions, err error) {
 		for _, version := range page.Plans {
 			put(&byName, version.Name, append(byName[version.Name], version))
 		}
-		if req.Cursor = page.Cursor; req.Cursor == "" {
+		req.Cursor = page.Cursor
+		if req.Cursor == "" {
 			return byName, nil
 		}
 	}
@@ -339,7 +343,8 @@ func (s *state) allQueues() (map[path.Path]*pb.QueueDescription, error) {
 		for _, queue := range page.Queues {
 			all[path.Path(queue.Path)] = queue
 		}
-		if req.Cursor = page.Cursor; req.Cursor == "" {
+		req.Cursor = page.Cursor
+		if req.Cursor == "" {
 			s.queues = all
 			return all, nil
 		}
@@ -428,7 +433,8 @@ func (s *state) permissions(p path.Path) (map[permission]int64, error) {
 			}
 			ends[permission{entry.Denied, configfile.Subject(entry.To), entry.Operation}] = entry.EndUnixNanos
 		}
-		if req.Cursor = page.Cursor; req.Cursor == "" {
+		req.Cursor = page.Cursor
+		if req.Cursor == "" {
 			return ends, nil
 		}
 	}
