@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // Install sets up the help of a command tree for one command line.
@@ -27,12 +28,12 @@ func Install(root *cobra.Command, args []string) {
 			printOverview(root)
 			return
 		}
-		omitted := 0
+		var left omitted
 		if !all {
-			omitted = hideUncommon(cmd)
+			left = omitted{commands: hideUncommon(cmd), globalFlags: hideInheritedFlags(cmd)}
 		}
 		standard(cmd, args)
-		printFooter(cmd, omitted)
+		printFooter(cmd, left)
 	})
 }
 
@@ -85,4 +86,16 @@ func hideUncommon(noun *cobra.Command) (hidden int) {
 		}
 	}
 	return hidden
+}
+
+// hideInheritedFlags hides the flags that all commands have, and returns their names.
+func hideInheritedFlags(cmd *cobra.Command) (names []string) {
+	global := cmd.Root().PersistentFlags()
+	cmd.InheritedFlags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden && global.Lookup(flag.Name) == flag {
+			flag.Hidden = true
+			names = append(names, "--"+flag.Name)
+		}
+	})
+	return names
 }

@@ -2,6 +2,7 @@ package help
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -25,10 +26,19 @@ Use "acquired --help --all" for more commands, global flags and exit statuses.
 `)
 }
 
-func printFooter(cmd *cobra.Command, omitted int) {
+// omitted is what a page of help leaves out without --all.
+type omitted struct {
+	commands    int
+	globalFlags []string
+}
+
+func printFooter(cmd *cobra.Command, left omitted) {
 	w := cmd.OutOrStdout()
-	if omitted > 0 {
-		fmt.Fprintf(w, "Use \"%s --help --all\" to list all commands (%d more).\n", cmd.CommandPath(), omitted)
+	if left.commands > 0 {
+		fmt.Fprintf(w, "Use \"%s --help --all\" to list all commands (%d more).\n", cmd.CommandPath(), left.commands)
+	}
+	if len(left.globalFlags) > 0 && !cmd.HasAvailableSubCommands() {
+		fmt.Fprintf(w, "\nGlobal flags: %s. --help --all explains them.\n", strings.Join(left.globalFlags, ", "))
 	}
 	if preferred := PreferredName(cmd); preferred != "" {
 		fmt.Fprintf(w, "\nThis command is a synonym of \"acquired %s\".\n", preferred)
