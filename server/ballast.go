@@ -2,7 +2,30 @@ package server
 
 import "sync"
 
-// ballast is a 32 MiB allocation that is never used, and only makes garbage collections less frequent. Go collects
-// garbage whenever the live heap has doubled. A small node has a heap of about 10 MB, so without the ballast it would
-// collect several times a second, and each collection delays some calls by milliseconds.
-var ballast = sync.OnceValue(func() []byte { return make([]byte, 32<<20) })
+// The heap's floor is the size of an allocation that is never used, and only makes garbage collections less frequent.
+// Go collects garbage whenever the live heap has doubled. A small node has a heap of about 10 MB, so without this ballast
+// it would collect several times a second, and each collection delays some calls by milliseconds.
+const (
+	smallHeapFloor = 32 << 20
+	// largeHeapFloor saves CPU under load, but lets as much more garbage pile up.
+	largeHeapFloor = 160 << 20
+	// roomyMemory is a little less than a machine with 4 GiB reports.
+	roomyMemory = 3 << 30
+)
+
+var (
+	allocateBallast sync.Once
+	ballast         []byte
+)
+
+// raiseHeapFloor allocates the ballast, once for the process. memory is Config.Memory.
+func raiseHeapFloor(memory int64) {
+	allocateBallast.Do(func() { ballast = make([]byte, heapFloor(memory)) })
+}
+
+func heapFloor(memory int64) int {
+	if memory >= roomyMemory {
+		return largeHeapFloor
+	}
+	return smallHeapFloor
+}

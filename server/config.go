@@ -92,6 +92,9 @@ type Config struct {
 	// Tracing receives OpenTelemetry traces of calls. If it is nil, tracing is disabled.
 	Tracing trace.TracerProvider
 
+	// Memory is how many bytes the process may use, or 0 if that is unknown. With enough, it collects garbage less often.
+	Memory int64
+
 	Timing Timing
 	Limits Limits
 

@@ -82,7 +82,7 @@ func Start(ctx context.Context, config Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	ballast()
+	raiseHeapFloor(config.Memory)
 	n := &Node{config: config, version: release.Version(), renewed: make(chan struct{}, 1)}
 	n.log = n.recent.tee(config.Log).With(slog.String("self", config.Node))
 	n.life, n.cancelLife = context.WithCancel(context.Background())

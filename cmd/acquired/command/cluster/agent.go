@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"runtime/debug"
 	"path/filepath"
 	"syscall"
 	"time"
@@ -126,6 +127,7 @@ func (c AgentConfig) run(ctx context.Context, logTo io.Writer, started func(*ser
 	c.warnOfUnknownVariables(ctx, log)
 	c.warnOfReplacedKeepLog(ctx, log)
 	adoptMemoryLimit(ctx, log)
+	config.Memory = usableMemory(os.DirFS("/"), debug.SetMemoryLimit(-1)) // a negative limit only reads it
 	traces, err := c.tracer(ctx, log)
 	if err != nil {
 		return err

@@ -25,6 +25,13 @@ func adoptMemoryLimit(ctx context.Context, log *slog.Logger) {
 	log.LogAttrs(ctx, slog.LevelInfo, "memory is limited", slog.Int64("limit_bytes", limit), slog.Int64("target_bytes", target))
 }
 
+// usableMemory returns the machine's memory or the garbage collector's target, whichever is lower. It returns 0 on
+// systems other than Linux.
+func usableMemory(root fs.FS, target int64) int64 {
+	kibibytes, _ := strconv.ParseInt(wordAfter(root, "proc/meminfo", "MemTotal:"), 10, 64)
+	return min(kibibytes<<10, target)
+}
+
 // memoryLimit returns the lowest of `ulimit -d` and the limits of the process's cgroup (version 2) and its parents.
 // It finds none on systems other than Linux.
 func memoryLimit(root fs.FS) (bytes int64, ok bool) {

@@ -37,3 +37,19 @@ func TestMemoryLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestUsableMemory(t *testing.T) {
+	machine := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal:        4000 kB\nMemFree:         1000 kB\n")}}
+	for name, test := range map[string]struct {
+		files        fstest.MapFS
+		target, want int64
+	}{
+		"the machine's": {machine, 1 << 40, 4_096_000},
+		"the target":    {machine, 5000, 5000},
+		"not Linux":     {fstest.MapFS{}, 1 << 40, 0},
+	} {
+		if got := usableMemory(test.files, test.target); got != test.want {
+			t.Errorf("%s: got %d, want %d", name, got, test.want)
+		}
+	}
+}
