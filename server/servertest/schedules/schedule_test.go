@@ -7,11 +7,14 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
 	"acquired/server"
 )
 
@@ -27,7 +30,7 @@ func TestSchedules(t *testing.T) {
 	total := make(map[string]int)
 	seed := *firstSeed
 	// A run that lacks one of these would prove nothing about it.
-	required := append([]string{"writes", "reads", "snapshots installed", "leader changes", "unsynced writes lost"}, messageFaults...)
+	required := append([]string{"writes", "reads", "followed balances", "snapshots installed", "leader changes", "unsynced writes lost"}, messageFaults...)
 	for ; !t.Failed(); seed++ {
 		missing := slices.IndexFunc(required, func(what string) bool { return total[what] == 0 })
 		if missing < 0 && total["leader changes"] >= *leaderChanges {
@@ -104,7 +107,8 @@ func (s *schedule) count(what string, n int) {
 	s.counts[what] += n
 }
 
-// startClients writes and reads through every node.
+// startClients writes and reads through every node. With an odd seed it also follows a balance there, which makes
+// the followers ask for commits.
 func (s *schedule) startClients() (stop func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup
@@ -126,8 +130,32 @@ func (s *schedule) startClients() (stop func()) {
 		repeat("reads", func(ctx context.Context, random *rand.Rand) error {
 			return s.read(ctx, node, s.accounts[pick(random, ids...)])
 		})
+		if s.seed%2 == 1 {
+			running.Go(func() { s.follow(ctx, node) })
+		}
 	}
 	return func() { cancel(); running.Wait() }
+}
+
+// follow fails the test if the balance of the node's account, followed at that node, falls or has a write that was never sent.
+func (s *schedule) follow(ctx context.Context, node string) {
+	a, highest := s.accounts[node], 0
+	for sleep(ctx, 100*time.Millisecond) {
+		for res, err := range client.Follow(ctx, s.clients[node].Ledger.Balance, &pb.BalanceRequest{Path: a.path}) {
+			if err != nil {
+				break
+			}
+			got, _ := strconv.Atoi(res.CreditsPosted)
+			a.mu.Lock()
+			sent := a.sent
+			a.mu.Unlock()
+			if got < highest || got > sent {
+				s.fail("%s sent its follower a balance of %d for %s, want %d to %d", node, got, a.path, highest, sent)
+			}
+			highest = got
+			s.count("followed balances", 1)
+		}
+	}
 }
 
 // disturb causes an election or a snapshot, and runs a round of message faults around it.
