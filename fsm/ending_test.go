@@ -53,6 +53,9 @@ var endings = []ending{
 	{isLockedOut, "disabled",
 		func(l *leaver) { l.sync(&statev1.SourceUser{Locked: true}) },
 		func(l *leaver) { l.sync(&statev1.SourceUser{}) }},
+	{"end the logins", "logins ended", func(l *leaver) {
+		fsmtest.Must(l.Operator, identity.Revoke, &pb.RevokeRequest{Principal: leaverPath, LoginsOnly: true})
+	}, (*leaver).enable},
 	{"revoke", "revoked", func(l *leaver) {
 		fsmtest.Must(l.Operator, identity.Revoke, &pb.RevokeRequest{Principal: leaverPath})
 	}, func(l *leaver) {

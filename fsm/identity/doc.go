@@ -15,11 +15,11 @@
 //     last_login.go, two_factor_role.go
 //   - Issuing credentials: issue.go, vouch.go, record_vouch.go, access_key.go, service_key.go,
 //     limited_key.go, key_pair.go, renewal.go, signature_versions.go
-//   - Revoking and disabling: revoke.go, disable.go, end.go, vacate.go, operator.go
+//   - Revoking and disabling: revoke.go, login_epoch.go, disable.go, end.go, vacate.go, operator.go
 //   - The cluster's keys: key.go, root_key.go, seed.go
 //   - External token issuers: issuer.go, bearer.go, scope_pattern.go
 //   - The OpenID provider: client*.go, consent.go, grant.go, provider_keys.go, plain_name.go
-//   - Names and their former holders: renames.go, tenure.go, unix_name.go, erased_path.go
+//   - Names and their former holders: tenure.go, unix_name.go, erased_path.go
 //   - Declarations and statistics: identity.go, count.go
 //   - Hooks, auditing and history: hooks.go, facts.go, note.go, history.go
 //   - Personal data and restores: personal.go, restore*.go, ended_certificates.go

@@ -95,5 +95,5 @@ var (
 	_ = facts.Ignore("credentials: the summary of a line says what was set or revoked", passwords, revocationRecords, revokedSessions, renewals, consents)
 	_ = facts.Ignore(facts.Traffic, askedLogins, grants, lastLogins, loginFailures, spentAssertions, plainNames)
 	_ = facts.Ignore(facts.InLine, disablings)
-	_ = facts.Ignore(facts.Derived, grantExpiries, renames, vacatedPaths, operators)
+	_ = facts.Ignore(facts.Derived, grantExpiries, loginEpochs, vacatedPaths, operators)
 )

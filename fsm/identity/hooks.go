@@ -17,7 +17,7 @@ func onRename(tx *command.Tx, from, to path.Path) error {
 	// From format 3 on, a renamed principal keeps its revocations, and its tokens for the old path become invalid.
 	if tx.Format >= 3 && IsPrincipalPath(from) {
 		moveRevocation(tx, from, to)
-		countRename(tx, from)
+		endLogins(tx, from)
 		noteVacated(tx, from)
 	}
 	return nil

@@ -11,7 +11,10 @@ import (
 
 func noteRevoke(req *pb.RevokeRequest) *command.Note {
 	what := "revoke"
-	if req.Session != "" {
+	switch {
+	case req.LoginsOnly:
+		what = "end the logins of"
+	case req.Session != "":
 		what = "revoke a session of"
 	}
 	return command.NoteOn(what, req.Principal)

@@ -55,7 +55,7 @@ func restorePrincipal(tx *command.Tx, r *command.Restore, n *tree.Node) {
 	p.restoreKeyPairs()
 }
 
-// restoreEpoch keeps the higher epoch (count of revocations), revocation time and rename count, so that credentials
+// restoreEpoch keeps the higher epoch (count of revocations), revocation time and login epoch, so that credentials
 // that were invalidated after the backup stay invalid.
 func (p *restoredPrincipal) restoreEpoch() {
 	if p.current == "" {
@@ -65,9 +65,9 @@ func (p *restoredPrincipal) restoreEpoch() {
 	if current.epoch > saved.epoch || current.revokedAt > saved.revokedAt {
 		revocationRecords.Put(p.tx.Tx, revocationRecord{p.path, max(saved.epoch, current.epoch), max(saved.revokedAt, current.revokedAt), saved.vacatedAt})
 	}
-	savedCount, _ := renames.Get(p.tx, kv.Uint64Key(p.nodeID))
-	if count, _ := renames.Get(p.Cluster, kv.Uint64Key(p.nodeID)); count.count > savedCount.count {
-		renames.Put(p.tx.Tx, count)
+	savedCount, _ := loginEpochs.Get(p.tx, kv.Uint64Key(p.nodeID))
+	if count, _ := loginEpochs.Get(p.Cluster, kv.Uint64Key(p.nodeID)); count.count > savedCount.count {
+		loginEpochs.Put(p.tx.Tx, count)
 	}
 }
 

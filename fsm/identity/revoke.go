@@ -8,7 +8,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// Revoke revokes one session of a principal, or all tokens, certificates and access keys issued to it so far.
+// Revoke revokes one session of a principal, all its logins, or all tokens, certificates and access keys issued to it so far.
 var Revoke = command.Audited(command.Essential(command.Define(&Commands, "identity.revoke", mayRevoke, revoke)), noteRevoke)
 
 // A revocationRecord records when all credentials of a path were last invalidated. It is kept after the
@@ -81,6 +81,9 @@ func mayRevoke(_ kv.Reader, req *pb.RevokeRequest) ([]command.Need, error) {
 	if req.Session != "" && !isSessionID(req.Session) {
 		return nil, fault.Invalid.New("a session id must be %d hexadecimal digits", SessionDigits)
 	}
+	if req.Session != "" && req.LoginsOnly {
+		return nil, fault.Invalid.New("revoke either one session or all logins, not both")
+	}
 	return []command.Need{{Operation: command.Admin, Path: p, OrSelf: true}}, nil
 }
 
@@ -100,6 +103,12 @@ func revoke(tx *command.Tx, req *pb.RevokeRequest) (*pb.RevokeResponse, error) {
 		return nil, err
 	}
 	res := &pb.RevokeResponse{Index: tx.Index}
+	if req.LoginsOnly {
+		if !endLogins(tx, p) {
+			return nil, fault.NotFound.New("%s is not a user or workload, so it has no logins", p)
+		}
+		return res, nil
+	}
 	if req.Session == "" {
 		// A user who logs out everywhere must not accidentally revoke the last operator's certificate.
 		if p == tx.Caller.Principal && !tx.Caller.Operator {

@@ -111,7 +111,7 @@ func DropAll(tx *command.Tx, p path.Path) {
 		moveKeyPairs(tx, p, "")
 		movePassword(tx, p, "")
 		moveDisabled(tx, p, "")
-		forgetRenames(tx, p)
+		forgetLoginEpoch(tx, p)
 		releaseNames(tx, p)
 		forgetUnixName(tx, p)
 		noteVacated(tx, p)

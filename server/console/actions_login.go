@@ -22,9 +22,16 @@ var loginActions = map[string]action{
 		warning: "The authenticator app, recovery codes and remembered devices of {principal} stop working. Check first that the request really comes from this person.",
 		done:    "Reset the two-factor login of {principal}.", next: toUser,
 	},
+	"end-logins": {
+		title: "End the logins of {principal}", call: pb.Identity_Revoke_FullMethodName, allowed: requires("Admin", "principal"),
+		intro: "They must log in again in every browser, on the command line and in the applications that they approved. " +
+			"Their access keys, certificates, shares, invitations, requests and jobs stay.",
+		inputs: []input{ofPrincipal}, button: "End logins", complete: revokeOnlyLogins,
+		done: "Ended the logins of {principal}.", next: toUser,
+	},
 	"log-out-user": {
 		title: "Log out {principal} everywhere", call: pb.Identity_Revoke_FullMethodName, allowed: requires("Admin", "principal"),
-		inputs: []input{ofPrincipal}, button: "Log out everywhere", detour: passwordDetour,
+		inputs: []input{ofPrincipal}, button: "Log out everywhere", detour: offerToEndLogins,
 		warning: "This cannot be undone. All their " + revokingEffects,
 		done:    "Logged out {principal} everywhere. Their access keys, " + revokedWithCredentials, next: toUser, answer: warnOfWaitingJobs,
 	},
@@ -40,14 +47,15 @@ const revokingEffects = "logins, access keys, certificates and remembered device
 const revokedWithCredentials = "invitations, cheques and open requests no longer work, nor do the shares and public links that depended on this account alone. " +
 	"To bring one back, choose Share again under Who has access."
 
-// passwordDetour offers the narrower way to end the sessions of a user who has a password here.
-func passwordDetour(v *visit, vs values) *detour {
-	login, _ := v.loginInForm(vs) // submitting reports an error
-	if login == nil || !login.Password.Set || login.Password.ManagedBy != "" {
-		return nil
-	}
-	const text = "A new password ends only the logins that used the old one, and keeps keys, shares, invitations and requests."
-	return &detour{text, "Set a password instead", formAddress("set-password", "principal", login.Principal)}
+// offerToEndLogins offers the narrower way to log a user out.
+func offerToEndLogins(_ *visit, vs values) *detour {
+	const text = "If nothing was stolen, it is enough to end the logins. That keeps keys, shares, invitations and requests."
+	return &detour{text, "End logins instead", formAddress("end-logins", "principal", vs["principal"])}
+}
+
+func revokeOnlyLogins(_ *visit, _ values, req proto.Message) error {
+	req.(*pb.RevokeRequest).LoginsOnly = true
+	return nil
 }
 
 func warnOfWaitingJobs(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
@@ -91,7 +99,7 @@ func resetFacts(v *visit, vs values) ([]field, error) {
 		return nil, err
 	case login.Password.Directory:
 		return []field{{"Note", "Logins with two factors are revoked. Logins from before two-factor login was set up stay, and so do keys and the directory's password. " +
-			"To end all logins, also choose Log out everywhere."}}, nil
+			"To end all logins, also choose End logins."}}, nil
 	}
 	return []field{{"Note", "The password is removed too, and the logins that were made with it are revoked. Keys stay. Set a new password afterwards."}}, nil
 }

@@ -93,7 +93,7 @@ func TestAUnitsAdministratorLearnsNothingOfOutsiders(t *testing.T) {
 			lockOut(t, cluster, principal)
 			check(t)(cluster.As("/user/admin").Identity.Disable(t.Context(), &pb.DisableRequest{Principal: principal, Reason: "misconduct"}))
 			mia.get("/users/"+outsider).says(t, "disabled", "!comes from", "!password", "!two-factor", "!failed logins", "!lockout", "!last login", "!misconduct", "!Log out everywhere")
-			for _, name := range []string{"unlock-user", "enable-user", "reset-two-factor", "log-out-user"} {
+			for _, name := range []string{"unlock-user", "enable-user", "reset-two-factor", "end-logins", "log-out-user"} {
 				form := mia.get("/do/" + name + "?principal=" + principal)
 				form.says(t, "This needs approval", "!misconduct", "!Note")
 			}

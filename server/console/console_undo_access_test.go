@@ -73,7 +73,7 @@ func TestLoggingOutAManagerSaysWhatEnded(t *testing.T) {
 
 		admin := logIn(t, cluster, "/user/admin")
 		form := admin.get("/do/log-out-user?principal=/user/mia")
-		form.says(t, "Set a password instead")
+		form.says(t, "End logins instead")
 		admin.submit(form).says(t, "Logged out mia everywhere.", "invitations, cheques and open requests no longer work", "Share again")
 		time.Sleep(time.Second)
 
@@ -88,6 +88,23 @@ func TestLoggingOutAManagerSaysWhatEnded(t *testing.T) {
 		access := ann.get(rawAccess)
 		access.says(t, "inactive", "logged out everywhere", "!backer")
 		ann.submit(ann.followLink(access, "Share again")).says(t, "sam can read", "!inactive")
+	})
+}
+
+func TestEndingAManagersLoginsKeepsHerShares(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startWithUnit(t)
+		makeFolders(t, cluster, rawFolder)
+		shareAs(t, cluster, "/user/mia", withSam(rawFolder))
+		before := logIn(t, cluster, "/user/mia")
+
+		admin := logIn(t, cluster, "/user/admin")
+		form := admin.followLink(admin.get("/do/log-out-user?principal=/user/mia"), "End logins instead")
+		admin.submit(form).says(t, "Ended the logins of mia.")
+
+		before.get(rawAccess).says(t, "Log in", "!sam")
+		logIn(t, cluster, "/user/mia").get(rawAccess).says(t, "sam", "!inactive")
 	})
 }
 

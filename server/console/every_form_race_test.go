@@ -52,7 +52,7 @@ var formsThatLoseNothing = map[string][]string{
 	},
 	"it removes what it names, in whatever state that is": {
 		"revoke-role", "revoke-access-key", "remove-ssh-key", "revoke-invitation", "revoke-permission", "remove-denial", "end-share",
-		"remove-file", "remove-caps", "cancel-job", "cancel-allocation", "discard-usage", "leave-project", "log-out-user", "reset-two-factor",
+		"remove-file", "remove-caps", "cancel-job", "cancel-allocation", "discard-usage", "leave-project", "end-logins", "log-out-user", "reset-two-factor",
 		"remove-recipient", "empty-trash", "remove-drive",
 		"remove-payer", "remove-resource", "close-account",
 	},

@@ -1167,7 +1167,10 @@ type RevokeRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	// Empty revokes everything issued to the principal so far.
-	Session       string `protobuf:"bytes,2,opt,name=session,proto3" json:"session,omitempty"`
+	Session string `protobuf:"bytes,2,opt,name=session,proto3" json:"session,omitempty"`
+	// Ends all sessions and the tokens of OpenID applications, but keeps access keys, certificates,
+	// shares, invitations, requests and waiting jobs.
+	LoginsOnly    bool `protobuf:"varint,3,opt,name=logins_only,json=loginsOnly,proto3" json:"logins_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1214,6 +1217,13 @@ func (x *RevokeRequest) GetSession() string {
 		return x.Session
 	}
 	return ""
+}
+
+func (x *RevokeRequest) GetLoginsOnly() bool {
+	if x != nil {
+		return x.LoginsOnly
+	}
+	return false
 }
 
 type RevokeResponse struct {
@@ -2768,10 +2778,12 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\x17RenewCertificateRequest\"W\n" +
 	"\x18RenewCertificateResponse\x12!\n" +
 	"\fexpires_unix\x18\x01 \x01(\x03R\vexpiresUnix\x12\x18\n" +
-	"\arenewed\x18\x02 \x01(\bR\arenewed\"G\n" +
+	"\arenewed\x18\x02 \x01(\bR\arenewed\"h\n" +
 	"\rRevokeRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x18\n" +
-	"\asession\x18\x02 \x01(\tR\asession\"&\n" +
+	"\asession\x18\x02 \x01(\tR\asession\x12\x1f\n" +
+	"\vlogins_only\x18\x03 \x01(\bR\n" +
+	"loginsOnly\"&\n" +
 	"\x0eRevokeResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"r\n" +
 	"\x10PutIssuerRequest\x12+\n" +

@@ -49,13 +49,20 @@ expire.`,
 		Short:    "Revoke a principal's logins, access keys and certificates",
 		Everyday: true,
 		Says:     "Revoked the credentials of {principal}[ for session {session}]",
+		SaysWith: map[string]string{"logins_only": "Ended the logins of {principal}"},
 		Long: `revoke invalidates every login, access key and certificate issued to the principal so far.
+Its shares, invitations and open requests end too.
+
+--logins-only ends all sessions, and keeps the rest.
 --session revokes one session, by the id that whoami and inspect show.
 
 The principal can log in again with its password or ssh key. To prevent that, use identity disable.`,
 		Example: "  acquired identity revoke /user/alice",
-		Flags:   map[string]string{"session": "revoke only this session (default: everything)"},
-		Hint:    cli.HintVisible,
+		Flags: map[string]string{
+			"session":     "revoke only this session (default: everything)",
+			"logins-only": "end all sessions, but keep access keys, certificates and shares",
+		},
+		Hint: cli.HintVisible,
 
 		ArgTypes: argtype.Args{argtype.Principal},
 	}
