@@ -104,6 +104,27 @@ func BarrenFor(v *command.ReadView, operations ...command.Operation) func(path.P
 	return func(p path.Path) bool { return who.refusedBelow(p, operations...) }
 }
 
+// MayAllBelow returns a function that reports whether the caller is certain to have an operation everywhere below an
+// existing path. It is the opposite of BarrenFor: a scan can then skip the check of each node.
+func MayAllBelow(v *command.ReadView, o command.Operation) func(path.Path) bool {
+	who := callerOf(v)
+	return func(p path.Path) bool {
+		if who.operator {
+			return true
+		}
+		if who.limits != nil || who.supposing != nil || p == path.Root {
+			return false
+		}
+		for range tree.ClausesBelow(v, p) {
+			return false
+		}
+		for range grants.Denials.PathsBelow(v, p) {
+			return false
+		}
+		return who.wouldAllow(o, anyChild(p))
+	}
+}
+
 // MayOne returns a function that reports whether the caller may perform at least one of the operations
 // on an existing path. It is cheaper than Allow: it builds no fault, and ignores two-person rules.
 func MayOne(r kv.Reader, caller *command.Caller, now int64, operations ...command.Operation) func(path.Path) bool {

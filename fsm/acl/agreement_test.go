@@ -145,9 +145,31 @@ func (at *moment) compareAsked(s *workshop) {
 			at.compareDescribe(s.t, who, p)
 			at.compareCapabilities(s.t, who, p)
 			at.compareList(s, who, p)
+			at.compareMayAllBelow(s.t, who, p)
 			at.comparePermissions(s, who, p)
 			at.compareHolders(s, who, p)
 			at.compareAbout(s, who, pick(s, append(at.w.holders(), "/user/none")))
+		}
+	}
+}
+
+// compareMayAllBelow checks that the shortcut of scans never allows what the reference refuses.
+func (at *moment) compareMayAllBelow(t *testing.T, who somebody, p string) {
+	t.Helper()
+	as := *at.v
+	as.Caller = who.caller()
+	if who.operator || at.w[p] == nil || !acl.MayAllBelow(&as, command.Read)(path.Path(p)) {
+		return
+	}
+	held := at.w.held(who.path, at.v.Time)
+	for _, below := range at.paths {
+		if below == p || at.w[below] == nil || !path.Path(p).Covers(path.Path(below)) {
+			continue
+		}
+		for _, o := range []string{"View", "Read"} {
+			if rules := at.w.ruling(o, below, at.v.Time); !rules.allows(who.path, held) {
+				t.Errorf("%s is said to Read everything below %s, but may not %s %s", who.path, p, o, below)
+			}
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
+	"acquired/fsm/core/selector"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -98,6 +99,10 @@ func listAccounts(v *command.ReadView, req *pb.AccountsRequest) (*pb.AccountsRes
 	if err != nil {
 		return nil, err
 	}
+	containing, err := selector.ParseContaining(req.Containing)
+	if err != nil {
+		return nil, err
+	}
 	nodes := tree.SubtreeBut(v, under, after, acl.BarrenFor(v, command.View, command.Read))
 	res := &pb.AccountsResponse{Selected: req.Selector != ""}
 	names := redactorFor(v)
@@ -112,7 +117,7 @@ func listAccounts(v *command.ReadView, req *pb.AccountsRequest) (*pb.AccountsRes
 		if scanned > maxHiddenScan {
 			return nil, fault.Exhausted.New("the search stopped after %d paths below %s without finding an account that you may View: use a narrower path", scanned, under)
 		}
-		if n.Kind == tree.Account && mayNow(v, command.Read, n.Path) {
+		if n.Kind == tree.Account && containing.Matches(string(n.Path)) && mayNow(v, command.Read, n.Path) {
 			a, accountAsset, err := findAccount(v, n.Path)
 			if err != nil {
 				return nil, err

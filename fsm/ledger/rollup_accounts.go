@@ -64,20 +64,32 @@ type accountSubtree struct {
 	scanned int
 }
 
-// each calls do for every account, and stops at the first error.
+// each calls do for every account, and stops at the first error. do must not change the account.
 func (b *accountSubtree) each(do func(*account) error) error {
+	readsAllBelow := acl.MayAllBelow(b.v, command.Read)
+	// The caller may Read everything below this directory, if it is set.
+	var readable path.Path
 	for n := range tree.SubtreeBut(b.v, b.under, "", acl.BarrenFor(b.v, command.View)) {
 		if err := b.countScanned(); err != nil {
 			return err
 		}
+		isReadable := readable != "" && readable.Covers(n.Path)
 		if n.Kind != tree.Account {
+			if !isReadable && readsAllBelow(n.Path) {
+				readable = n.Path
+			}
 			continue
 		}
-		a, _, err := findAccount(b.v, n.Path)
-		if err != nil {
-			return err
+		var err error
+		switch _, a := accountsByPath.Place(b.v, n.Path); {
+		case a == nil:
+			err = command.NotFound(n.Path)
+		case isReadable:
+			err = do(a)
+		default:
+			err = b.visit(a, n.Path, do)
 		}
-		if err := b.visit(&a, n.Path, do); err != nil {
+		if err != nil {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/core/command"
 	"acquired/fsm/core/kv"
 	"acquired/fsm/core/path"
+	"acquired/fsm/core/selector"
 	"acquired/fsm/identity"
 	"acquired/fsm/notify"
 	"acquired/fsm/tree"
@@ -105,6 +106,10 @@ func listProjects(v *command.ReadView, req *pb.ProjectsRequest) (*pb.ProjectsRes
 	if err != nil {
 		return nil, err
 	}
+	containing, err := selector.ParseContaining(req.Containing)
+	if err != nil {
+		return nil, err
+	}
 	res := &pb.ProjectsResponse{Selected: req.Selector != ""}
 	names := acl.NamesFor(v, &v.Caller, v.Time)
 	canView := acl.MayOne(v, &v.Caller, v.Time, command.View)
@@ -115,7 +120,7 @@ func listProjects(v *command.ReadView, req *pb.ProjectsRequest) (*pb.ProjectsRes
 			return nil, fault.Exhausted.New("the search stopped after %d projects below %s without finding one that you may View: use a narrower path, or list a member's projects", maxScanned, under)
 		}
 		proj, ok := projects.Get(v, n.Path)
-		if !ok || !canView(n.Path) {
+		if !ok || !containing.Matches(string(n.Path), proj.title) || !canView(n.Path) {
 			continue
 		}
 		if len(res.Projects) == pageSize || scanned > maxScanned {

@@ -11,7 +11,7 @@ import (
 // accountsPage lists the accounts under a path.
 type accountsPage struct {
 	Path, Text string
-	// Totals is nil if the user may not Read all accounts under Path.
+	// Totals is only set on the first page without a filter, and if the user may Read all accounts under Path.
 	Totals []*pb.AssetTotals
 	// NoTotals explains why there are no Totals although the user may Read them.
 	NoTotals string
@@ -57,11 +57,13 @@ func accounts(v *visit) (err error) {
 	if page.Accounts, err = scanList(v, "cursor", rows, maxFilterFetches, fetch); err != nil {
 		return err
 	}
-	totals, err := v.ledger.RollUp(v.Context(), &pb.RollUpRequest{Under: page.Path})
-	if err != nil && !isHidden(err) { // too many accounts to add up, for example
-		page.NoTotals = err.Error()
+	if page.Text == "" && v.URL.Query().Get("cursor") == "" {
+		totals, err := v.ledger.RollUp(v.Context(), &pb.RollUpRequest{Under: page.Path})
+		if err != nil && !isHidden(err) { // too many accounts to add up, for example
+			page.NoTotals = err.Error()
+		}
+		page.Totals = totals.GetAssets()
 	}
-	page.Totals = totals.GetAssets()
 	if page.Opens, err = v.canAny(need{"Write", page.Path}); err != nil {
 		return err
 	}
@@ -83,8 +85,13 @@ func (v *visit) accountAt(path string) (*pb.AccountResponse, error) {
 }
 
 func (v *visit) accountsUnder(path string) fetchFunc[*pb.AccountResponse] {
+	return v.accountsIn(&pb.AccountsRequest{Under: path})
+}
+
+func (v *visit) accountsIn(req *pb.AccountsRequest) fetchFunc[*pb.AccountResponse] {
 	return func(cursor string, limit uint32) ([]*pb.AccountResponse, string, error) {
-		res, err := v.ledger.Accounts(v.Context(), &pb.AccountsRequest{Under: path, Cursor: cursor, Limit: limit})
+		req.Cursor, req.Limit = cursor, limit
+		res, err := v.ledger.Accounts(v.Context(), req)
 		return res.GetAccounts(), res.GetCursor(), err
 	}
 }

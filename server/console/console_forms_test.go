@@ -241,6 +241,27 @@ func TestSearchLeavesOutWhatIsHidden(t *testing.T) {
 	})
 }
 
+func TestSearchFindsMatchesAfterTheFirstPage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startWithUnit(t)
+		for hundred := range 11 {
+			var folders []string
+			for i := range 100 {
+				folders = append(folders, fmt.Sprintf("%sa%d-%d/", topFolder, hundred, i))
+			}
+			makeFolders(t, cluster, folders...)
+		}
+		makeFolders(t, cluster, topFolder+"zebra/", topFolder+"zebra/inside/")
+
+		mia := logIn(t, cluster, "/user/mia")
+		mia.get("/search?q=ZEB").says(t, "zebra", "!inside", "!a0-0")
+		mia.get("/search?q="+topFolder+"zebra/inside/").says(t, "Files inside")
+		mia.get("/search?q=giraffe").says(t, "Nothing that you can see matches")
+		mia.get("/search?q="+strings.Repeat("x", 1025)).want(t, http.StatusBadRequest, "the limit is")
+	})
+}
+
 func TestPlainPortAlsoServesTLS(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -112,8 +112,13 @@ func (folderPage) Once() string { return rand.Text() }
 func (p folderPage) ShownPath(path string) string { return pathInShare(p.share, path) }
 
 func (v *visit) filesIn(folder string, recursive bool) fetchFunc[*pb.DriveFile] {
+	return v.filesOf(&pb.ListFilesRequest{Path: folder, Recursive: recursive})
+}
+
+func (v *visit) filesOf(req *pb.ListFilesRequest) fetchFunc[*pb.DriveFile] {
 	return func(cursor string, limit uint32) ([]*pb.DriveFile, string, error) {
-		res, err := v.drive.List(v.Context(), &pb.ListFilesRequest{Path: folder, Recursive: recursive, Cursor: cursor, Limit: limit})
+		req.Cursor, req.Limit = cursor, limit
+		res, err := v.drive.List(v.Context(), req)
 		return res.GetFiles(), res.GetCursor(), err
 	}
 }

@@ -18,7 +18,9 @@ const (
 	searchRows = 10
 	// These limit the items that a search examines. searchedJobs applies twice: to the user's newest jobs, and to the
 	// jobs of other people.
-	searchedProjects, searchedFiles, searchedJobs = 5000, 5000, 500
+	searchedFiles, searchedJobs = 5000, 500
+	// searchedAccountPages covers 100,000 accounts, because the API examines 5000 for a page.
+	searchedAccountPages = 20
 	// searchedPlaces limits the drives, shares, queues and projects that it looks into.
 	searchedPlaces = 20
 )
@@ -57,26 +59,31 @@ func (r *results) add(h hit) {
 // isFinal reports whether no further hit could change what is shown.
 func (r *results) isFinal() bool { return r.Partial && len(r.Hits) == searchRows }
 
-// scan calls visit for up to most items of a list, which it fetches batch items at a time until r is final. It sets
-// r.Partial if it stops before the end of the list.
-func scan[T any](r *results, most, batch int, fetch fetchFunc[T], visit func(T)) (seen int, err error) {
-	for cursor := ""; seen < most && !r.isFinal(); {
-		items, next, err := fetch(cursor, uint32(min(batch, most-seen)))
+// scan calls visit for the items of a list's first pages, until r is final. It sets r.Partial if it stops before the
+// end of the list.
+func scan[T any](r *results, pages, limit int, fetch fetchFunc[T], visit func(T)) error {
+	cursor := ""
+	for range pages {
+		items, next, err := fetch(cursor, uint32(limit))
+		if errors.Is(err, fault.Exhausted) { // the list is too long to search
+			break
+		}
 		if err != nil {
-			return seen, err
+			return err
 		}
 		for _, item := range items {
 			visit(item)
 		}
-		if seen, cursor = seen+max(len(items), 1), next; cursor == "" {
-			return seen, nil
+		if next == "" {
+			return nil
 		}
-		if len(items) == 0 { // the API examined many items that the user may not see
-			seen += batch
+		if r.isFinal() {
+			break
 		}
+		cursor = next
 	}
 	r.Partial = true
-	return seen, nil
+	return nil
 }
 
 // searchPage shows what was found.
@@ -136,38 +143,19 @@ func searchUsers(v *visit, r *results, text string) error {
 }
 
 func searchProjects(v *visit, r *results, text string) error {
-	_, err := scan(r, searchedProjects, maxItems, v.projectsIn(&pb.ProjectsRequest{}), func(p *pb.ProjectDescription) {
-		if matches(text, p.Path, p.Title) {
-			found := hit{Address: pageOf(p.Path), Name: p.Title, Detail: p.Path}
-			if p.ArchivedUnixNanos != 0 {
-				found.State = "archived"
-			}
-			r.add(found)
+	return scan(r, 1, searchRows, v.projectsIn(&pb.ProjectsRequest{Containing: text}), func(p *pb.ProjectDescription) {
+		found := hit{Address: pageOf(p.Path), Name: p.Title, Detail: p.Path}
+		if p.ArchivedUnixNanos != 0 {
+			found.State = "archived"
 		}
+		r.add(found)
 	})
-	return err
 }
 
 func searchAccounts(v *visit, r *results, text string) error {
-	var found []string
-	_, err := scan(r, maxNodes, maxNodes, func(cursor string, limit uint32) ([]*pb.Node, string, error) {
-		res, err := v.acl.List(v.Context(), &pb.ListRequest{Path: "/account", Recursive: true, Cursor: cursor, Limit: limit})
-		return res.GetNodes(), res.GetCursor(), err
-	}, func(n *pb.Node) {
-		if n.Kind == "account" && matches(text, n.Path) {
-			found = append(found, n.Path)
-		}
+	return scan(r, searchedAccountPages, searchRows+1, v.accountsIn(&pb.AccountsRequest{Containing: text}), func(a *pb.AccountResponse) {
+		r.add(hit{Address: pageOf(a.Path), Name: a.Path})
 	})
-	if err != nil || len(found) == 0 {
-		return err
-	}
-	may, err := v.acl.CheckMany(v.Context(), &pb.CheckManyRequest{Paths: found, Operations: []string{"Read"}})
-	for i, allowed := range may.GetAllowed() {
-		if allowed != 0 {
-			r.add(hit{Address: pageOf(found[i]), Name: found[i]})
-		}
-	}
-	return err
 }
 
 // searchJobs looks for a job with text as its id, and then for one of the user's jobs with exactly that name. It also
@@ -188,7 +176,7 @@ func searchJobs(v *visit, r *results, text string) error {
 	if !isHidden(err) && !isInvalid(err) {
 		return err
 	}
-	if _, err := scan(r, 1, 1, v.jobsOf(&pb.JobsRequest{Name: text}), add); err != nil && !isInvalid(err) {
+	if err := scan(r, 1, 1, v.jobsOf(&pb.JobsRequest{Name: text}), add); err != nil && !isInvalid(err) {
 		return err
 	}
 	r.Partial = false // a name is unique
@@ -197,13 +185,13 @@ func searchJobs(v *visit, r *results, text string) error {
 			add(j)
 		}
 	}
-	if _, err := scan(r, searchedJobs, maxItems, v.jobsOf(&pb.JobsRequest{}), addNamed); err != nil {
+	if err := scan(r, 1, searchedJobs, v.jobsOf(&pb.JobsRequest{}), addNamed); err != nil {
 		return err
 	}
 	lists, partial, err := v.jobsOfOthers()
 	r.Partial = r.Partial || partial
 	for _, req := range lists {
-		if _, err := scan(r, searchedJobs/len(lists), maxItems, v.jobsOf(req), addNamed); err != nil {
+		if err := scan(r, 1, searchedJobs/len(lists), v.jobsOf(req), addNamed); err != nil {
 			return err
 		}
 	}
@@ -259,8 +247,15 @@ func searchFiles(v *visit, r *results, text string) error {
 	// A file can be in a drive and in several shares.
 	seenVersions := make(map[string]bool)
 	searchBelow := func(top string, share *pb.DriveShare) error {
-		_, err := scan(r, searchedFiles/(len(drives)+len(shares)), maxItems, v.filesIn(top+"/", true), func(f *pb.DriveFile) {
-			if (matches(text, fileName(f.Path)) || f.Path == text) && (f.Folder || !seenVersions[f.Version]) {
+		req := &pb.ListFilesRequest{Path: top + "/", Recursive: true, Containing: text}
+		isPath := strings.HasPrefix(text, req.Path)
+		if isPath {
+			req.Containing = fileName(text)
+		}
+		most := searchedFiles / (len(drives) + len(shares))
+		pages := (most + maxItems - 1) / maxItems
+		err := scan(r, pages, most/pages, v.filesOf(req), func(f *pb.DriveFile) {
+			if (!isPath || f.Path == text) && (f.Folder || !seenVersions[f.Version]) {
 				seenVersions[f.Version] = true
 				r.add(hit{Address: filePage(f.Path), Name: fileName(f.Path), Detail: pathInShare(share, parentFolder(f.Path)), State: sharedState(share)})
 			}

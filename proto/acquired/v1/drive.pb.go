@@ -3585,7 +3585,10 @@ type ListFilesRequest struct {
 	// Continues after this path, which is relative to the folder and need not exist.
 	Cursor string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// 1 to 1000; 0 is 100.
-	Limit         uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Limit uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Leaves the items out of each page whose own name does not contain this text, in any letter case.
+	// A page can then be empty and still have a cursor. At most 1024 bytes.
+	Containing    string `protobuf:"bytes,5,opt,name=containing,proto3" json:"containing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3646,6 +3649,13 @@ func (x *ListFilesRequest) GetLimit() uint32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *ListFilesRequest) GetContaining() string {
+	if x != nil {
+		return x.Containing
+	}
+	return ""
 }
 
 type ListFilesResponse struct {
@@ -5025,12 +5035,15 @@ const file_acquired_v1_drive_proto_rawDesc = "" +
 	"\x04_jobB\f\n" +
 	"\n" +
 	"_submitterB\x10\n" +
-	"\x0e_submitter_now\"r\n" +
+	"\x0e_submitter_now\"\x92\x01\n" +
 	"\x10ListFilesRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1c\n" +
 	"\trecursive\x18\x02 \x01(\bR\trecursive\x12\x16\n" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12\x14\n" +
-	"\x05limit\x18\x04 \x01(\rR\x05limit\"\x8a\x01\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x1e\n" +
+	"\n" +
+	"containing\x18\x05 \x01(\tR\n" +
+	"containing\"\x8a\x01\n" +
 	"\x11ListFilesResponse\x12,\n" +
 	"\x05files\x18\x01 \x03(\v2\x16.acquired.v1.DriveFileR\x05files\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12/\n" +

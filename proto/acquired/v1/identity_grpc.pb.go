@@ -98,8 +98,8 @@ type IdentityClient interface {
 	// from now, once less than 180 days are left. The cluster records the new expiry, and the
 	// certificate itself does not change. Requires no permission.
 	RenewCertificate(ctx context.Context, in *RenewCertificateRequest, opts ...grpc.CallOption) (*RenewCertificateResponse, error)
-	// Revoke revokes one session of a principal, or all its existing credentials. Requires Admin on
-	// the principal, unless it is the caller.
+	// Revoke revokes one session of a principal, all its logins, or all its existing credentials.
+	// Requires Admin on the principal, unless it is the caller.
 	Revoke(ctx context.Context, in *RevokeRequest, opts ...grpc.CallOption) (*RevokeResponse, error)
 	// Disable refuses every credential of a principal until Enable. The principal keeps its name,
 	// roles and history. Requires Admin on the principal.
@@ -630,8 +630,8 @@ type IdentityServer interface {
 	// from now, once less than 180 days are left. The cluster records the new expiry, and the
 	// certificate itself does not change. Requires no permission.
 	RenewCertificate(context.Context, *RenewCertificateRequest) (*RenewCertificateResponse, error)
-	// Revoke revokes one session of a principal, or all its existing credentials. Requires Admin on
-	// the principal, unless it is the caller.
+	// Revoke revokes one session of a principal, all its logins, or all its existing credentials.
+	// Requires Admin on the principal, unless it is the caller.
 	Revoke(context.Context, *RevokeRequest) (*RevokeResponse, error)
 	// Disable refuses every credential of a principal until Enable. The principal keeps its name,
 	// roles and history. Requires Admin on the principal.

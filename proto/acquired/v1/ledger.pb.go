@@ -1379,7 +1379,9 @@ type AccountsRequest struct {
 	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Only accounts whose metadata match this selector, such as "team=ocean,tier!=gold".
-	Selector      string `protobuf:"bytes,4,opt,name=selector,proto3" json:"selector,omitempty"`
+	Selector string `protobuf:"bytes,4,opt,name=selector,proto3" json:"selector,omitempty"`
+	// Only accounts whose path contains this text, in any letter case. At most 1024 bytes.
+	Containing    string `protobuf:"bytes,5,opt,name=containing,proto3" json:"containing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1438,6 +1440,13 @@ func (x *AccountsRequest) GetLimit() uint32 {
 func (x *AccountsRequest) GetSelector() string {
 	if x != nil {
 		return x.Selector
+	}
+	return ""
+}
+
+func (x *AccountsRequest) GetContaining() string {
+	if x != nil {
+		return x.Containing
 	}
 	return ""
 }
@@ -2506,12 +2515,15 @@ const file_acquired_v1_ledger_proto_rawDesc = "" +
 	"\bmetadata\x18\n" +
 	" \x03(\v2\x16.acquired.v1.MetadatumR\bmetadata\x12*\n" +
 	"\x11opened_unix_nanos\x18\v \x01(\x03R\x0fopenedUnixNanos\x126\n" +
-	"\abalance\x18\f \x01(\v2\x1c.acquired.v1.BalanceResponseR\abalance\"q\n" +
+	"\abalance\x18\f \x01(\v2\x1c.acquired.v1.BalanceResponseR\abalance\"\x91\x01\n" +
 	"\x0fAccountsRequest\x12\x14\n" +
 	"\x05under\x18\x01 \x01(\tR\x05under\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x1a\n" +
-	"\bselector\x18\x04 \x01(\tR\bselector\"\x86\x01\n" +
+	"\bselector\x18\x04 \x01(\tR\bselector\x12\x1e\n" +
+	"\n" +
+	"containing\x18\x05 \x01(\tR\n" +
+	"containing\"\x86\x01\n" +
 	"\x10AccountsResponse\x128\n" +
 	"\baccounts\x18\x01 \x03(\v2\x1c.acquired.v1.AccountResponseR\baccounts\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12 \n" +

@@ -646,7 +646,9 @@ type ProjectsRequest struct {
 	// for any number of projects.
 	Member string `protobuf:"bytes,4,opt,name=member,proto3" json:"member,omitempty"`
 	// Only projects whose fields match this selector, such as "team=ocean,tier!=gold".
-	Selector      string `protobuf:"bytes,5,opt,name=selector,proto3" json:"selector,omitempty"`
+	Selector string `protobuf:"bytes,5,opt,name=selector,proto3" json:"selector,omitempty"`
+	// Only projects whose path or title contains this text, in any letter case. At most 1024 bytes.
+	Containing    string `protobuf:"bytes,6,opt,name=containing,proto3" json:"containing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -712,6 +714,13 @@ func (x *ProjectsRequest) GetMember() string {
 func (x *ProjectsRequest) GetSelector() string {
 	if x != nil {
 		return x.Selector
+	}
+	return ""
+}
+
+func (x *ProjectsRequest) GetContaining() string {
+	if x != nil {
+		return x.Containing
 	}
 	return ""
 }
@@ -2890,13 +2899,16 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x13archived_unix_nanos\x18\x15 \x01(\x03B\x04\x80\xa6&\x01R\x11archivedUnixNanos\x12%\n" +
 	"\varchived_by\x18\x16 \x01(\tB\x04\x80\xa6&\x01R\n" +
 	"archivedBy\x12)\n" +
-	"\rarchived_with\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\farchivedWith\"\x89\x01\n" +
+	"\rarchived_with\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\farchivedWith\"\xa9\x01\n" +
 	"\x0fProjectsRequest\x12\x14\n" +
 	"\x05under\x18\x01 \x01(\tR\x05under\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
 	"\x06member\x18\x04 \x01(\tR\x06member\x12\x1a\n" +
-	"\bselector\x18\x05 \x01(\tR\bselector\"\x89\x01\n" +
+	"\bselector\x18\x05 \x01(\tR\bselector\x12\x1e\n" +
+	"\n" +
+	"containing\x18\x06 \x01(\tR\n" +
+	"containing\"\x89\x01\n" +
 	"\x10ProjectsResponse\x12;\n" +
 	"\bprojects\x18\x01 \x03(\v2\x1f.acquired.v1.ProjectDescriptionR\bprojects\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12 \n" +
