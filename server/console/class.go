@@ -124,7 +124,7 @@ func resumeClass(v *visit, draft url.Values) error {
 
 func submitClass(v *visit) error {
 	if err := v.ParseMultipartForm(maxClassBytes); err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return fault.Invalid.New("the form is malformed, or over %d bytes: %v", maxClassBytes, err)
+		return fault.Invalid.New("the form is malformed, or over %s: %v", textfile.FormatSize(maxClassBytes), err)
 	}
 	if v.PostFormValue(resumeInput) != "" {
 		return resumeClass(v, v.PostForm)

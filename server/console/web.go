@@ -21,6 +21,7 @@ import (
 	"acquired/server/api/oauthapi"
 	"acquired/server/api/sourceapi"
 	"acquired/server/rest"
+	"acquired/server/shared/textfile"
 	"acquired/server/transport/call"
 	"acquired/server/transport/lane"
 	"acquired/server/transport/limit"
@@ -84,86 +85,11 @@ func New(config Config) (http.Handler, error) {
 	s := &site{Config: config, style: style, styleName: "/style-" + hex.EncodeToString(sum[:6]) + ".css"}
 	s.uploadBuffers = limit.NewBudget(maxUploadBuffers, maxUploadBuffersPerUser)
 	s.submissions = newSubmissions()
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+s.styleName, s.serveStyle)
-	if err := s.handleScripts(mux); err != nil {
+	routes, err := s.routes()
+	if err != nil {
 		return nil, err
 	}
-	mux.HandleFunc("GET "+uploadedPath, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
-	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
-	mux.HandleFunc("GET /login", s.showLogin)
-	mux.HandleFunc("POST /login", s.login)
-	mux.HandleFunc("POST /logout", s.logout)
-	if config.Sources != nil {
-		s.handleSources(mux)
-	}
-	if config.Start != nil {
-		mux.HandleFunc("GET /start/{key}", s.start)
-	}
-	for pattern, page := range map[string]func(*visit) error{
-		"GET /{$}":                  home,
-		"GET /accounts/{path...}":   accounts,
-		"GET /tree/{path...}":       tree,
-		"GET /projects/{path...}":   projects,
-		"GET /statements/{path...}": projectStatement,
-		"GET /spending/{path...}":   projectSpending,
-		"GET " + projectReviewsPath: projectReviews,
-		"GET /claims/{path...}":     claims,
-		"GET /requests/{$}":         requests,
-		"GET /requests/closed":      decisions,
-		"GET /requests/{id}":        request,
-		"POST /requests/{id}":       answerRequest,
-		"GET /jobs/{$}":             jobs,
-		"GET /jobs/{id}":            job,
-		"GET /jobs/{id}/output":     jobOutput,
-		"GET /allocations/{$}":      allocations,
-		"GET /usage":                centreUsage,
-		"GET /files/{$}":            browseFiles,
-		"GET /files/access":         showFileAccess,
-		"GET " + zipPath:            downloadZip,
-		"GET /files/download":       download,
-		"GET /files/trash":          showTrash,
-		"POST /files/trash":         withSelection(trashSelection),
-		"POST " + zipPath:           withSelection(zipSelection),
-		"POST /files/undo":          undoRemoval,
-		"POST " + uploadPath:        upload,
-		"GET /users/{path...}":      users,
-		"GET /review":               review,
-		"GET /review.csv":           downloadReview,
-		"GET /audit":                audit,
-		"GET /search":               search,
-		"GET /do/{action}":          afterRecentLogin(showForm),
-		"POST /do/{action}":         submitForm,
-		"GET /me/keys":              keys,
-		"GET /cluster":              cluster,
-		"GET /me":                   me,
-		"GET /me/password":          me, // where a refused change leaves the browser
-		"POST /me/password":         setPassword,
-		"GET /me/codes":             newCodes,
-		"POST /me/codes":            setCodes,
-		"POST /me/devices":          forgetDevice,
-		"POST /me/revoke":           revokeMe,
-		"GET " + termsPath:          terms,
-		"POST " + termsPath:         acceptTerms,
-		"GET " + classPath:          showClass,
-		"POST " + classPath:         submitClass,
-		"GET /invitation":           showInvitation,
-		"POST /invitation":          acceptInvitation,
-		"GET /device":               device,
-		"POST /device":              answerDevice,
-		"GET /":                     missing,
-	} {
-		mux.HandleFunc(pattern, s.answerOnce(s.page(page)))
-	}
-	protection := http.NewCrossOriginProtection()
-	if config.Provider != nil {
-		s.handleProvider(mux, protection)
-	}
-	protection.AddInsecureBypassPattern("POST " + samlPath)
-	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s.refuse(w, r, fault.Denied.New("the form was submitted from another site"))
-	}))
-	return s.guard(protection.Handler(mux)), nil
+	return s.guard(routes), nil
 }
 
 // policy is the content security policy. A page may load only the console's own styles and images, may not run scripts
@@ -220,7 +146,7 @@ const maxFormBytes = 64 << 10
 // malformed and repeated parameters.
 func parseInput(r *http.Request, limit int64) error {
 	if err := r.ParseForm(); err != nil {
-		return fault.Invalid.New("the URL or the form is malformed, or larger than %d bytes: %v", limit, err)
+		return fault.Invalid.New("the URL or the form is malformed, or larger than %s: %v", textfile.FormatSize(uint64(limit)), err)
 	}
 	for name, values := range r.URL.Query() {
 		// The OAuth authorization endpoint is exempt, because it reports a repeated parameter to its client itself.
