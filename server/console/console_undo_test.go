@@ -286,6 +286,12 @@ func TestTheDiscountsOfEveryCurrencyAndClassAreShown(t *testing.T) {
 		admin.get("/do/set-tiers?resource=/resource/hpc&plan=basic&metric=cpu&asset=EUR").says(t,
 			"in every currency and for every class", "Present discounts none", "Also replaced, in CHF each month, 2 CHF above 100 hour",
 			"Also replaced, in EUR for the class external each month, 1 EUR above 100 hour")
+
+		form := admin.get("/do/set-tiers?resource=/resource/hpc&plan=basic&metric=cpu&asset=EUR")
+		admin.submit(form, "above-1", "50 hours", "price-1-EUR", "0.5").refusesField(t, "price-1-CHF", "Enter the price")
+		admin.submit(form, "above-1", "50 hours", "price-1-EUR", "0.5", "price-1-CHF", "3 EUR").refusesField(t, "price-1-CHF", "")
+		saved := admin.submit(form, "above-1", "50 hours", "price-1-EUR", "0.5", "price-1-CHF", "3 CHF")
+		saved.says(t, "0.5 EUR above 50 hour", "3 CHF above 50 hour", "!2 CHF above")
 	})
 }
 

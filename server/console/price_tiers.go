@@ -3,10 +3,10 @@ package console
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/core/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/shared/frontend/pricing"
@@ -22,35 +22,56 @@ var setTiers = action{
 	title: "Set the discounts of {metric}", call: pb.Usage_SetPrice_FullMethodName, allowed: requires("Admin", "resource"),
 	intro: "Each project can get an amount for free each month, and lower prices above some quantities (tiers). " +
 		"This form replaces all present discounts, in every currency and for every class, so an empty one removes them.",
-	inputs: slices.Concat(
-		[]input{
-			ofResource, {field: "plan", fixed: true}, {field: "prices.0.metric", fixed: true}, {field: "prices.0.asset", fixed: true},
-			{field: "prices.0.free", label: "Free each month", help: "Such as 0.5 TB or 1000 core-hours.", optional: true},
-		},
-		tierInputs(),
-		[]input{
-			{field: "prices.0.subprojects", label: "Count each subproject separately"},
-			{field: "from_unix_nanos", label: "First day", help: "In UTC. Once the price has been used, it must be the first of a month.", optional: true},
-		},
-	),
-	initial: tierDefaults, facts: tierFacts, complete: completeTiers,
+	inputs: []input{
+		ofResource, {field: "plan", fixed: true}, {field: "prices.0.metric", fixed: true}, {field: "prices.0.asset", fixed: true},
+		{field: "prices.0.free", label: "Free each month", help: "Such as 0.5 TB or 1000 core-hours.", optional: true},
+	},
+	moreInputs: tierInputs, initial: tierDefaults, facts: tierFacts, complete: completeTiers,
 	send: sendPrice, forApproval: priceForApproval, answer: priceAnswer, next: toResource,
 }
 
-func tierInputs() (inputs []input) {
+// tierInputs returns the inputs of the tiers, with a price for each currency of the metric, and those that follow them.
+func tierInputs(v *visit) (inputs []input, _ error) {
+	assets := assetsOfTiers(v)
 	for i := range tiersInForm {
-		tier := fmt.Sprint("prices.0.tiers.", i)
-		inputs = append(inputs,
-			input{field: tier + ".above", as: boundInput(i), label: fmt.Sprintf("Tier %d: above", i+1), optional: true},
-			input{field: tier + ".price", as: tierPriceInput(i), label: fmt.Sprintf("Tier %d: price of one unit", i+1), optional: true},
-		)
+		inputs = append(inputs, input{as: boundInput(i), label: fmt.Sprintf("Tier %d: above", i+1), optional: true})
+		label := fmt.Sprintf("Tier %d: price of one unit", i+1)
+		if len(assets) == 0 {
+			inputs = append(inputs, input{as: tierPriceInput(i, ""), label: label, optional: true})
+		}
+		for _, asset := range assets {
+			inputs = append(inputs, input{as: tierPriceInput(i, asset), label: label + " in " + asset, optional: true})
+		}
 	}
 	inputs[0].help = "A monthly quantity, such as 10 TB."
-	return inputs
+	return append(inputs,
+		input{field: "prices.0.subprojects", label: "Count each subproject separately"},
+		input{field: "from_unix_nanos", label: "First day", help: "In UTC. Once the price has been used, it must be the first of a month.", optional: true},
+	), nil
 }
 
-func boundInput(tier int) string     { return fmt.Sprint("above-", tier+1) }
-func tierPriceInput(tier int) string { return fmt.Sprint("price-", tier+1) }
+// assetsOfTiers returns the currencies in which the form's metric has a price, or nil if there is only one.
+func assetsOfTiers(v *visit) (assets []string) {
+	price := priceRef{resource: qualify("/resource", v.FormValue("resource")), plan: v.FormValue("plan"), metric: v.FormValue("metric"), asset: v.FormValue("asset")}
+	version, _ := price.nextVersion(v) // tierFacts reports an error
+	for _, each := range pricing.FindMetric(version, price.metric).GetPrices() {
+		assets = append(assets, each.Asset)
+	}
+	if len(assets) < 2 {
+		return nil
+	}
+	return assets
+}
+
+func boundInput(tier int) string { return fmt.Sprint("above-", tier+1) }
+
+// tierPriceInput takes no asset if the metric has only one.
+func tierPriceInput(tier int, asset string) string {
+	if asset == "" {
+		return fmt.Sprint("price-", tier+1)
+	}
+	return fmt.Sprint("price-", tier+1, "-", asset)
+}
 
 func tierDefaults(v *visit, vs values) (values, error) {
 	price := priceRefOf(vs)
@@ -84,21 +105,59 @@ func tierFacts(v *visit, vs values) ([]field, error) {
 	return facts, nil
 }
 
-// completeTiers drops the tiers that were left empty, and repeats the stored price, which the API requires.
+// completeTiers adds the tiers that were filled in, and repeats the stored price, which the API requires.
 func completeTiers(v *visit, vs values, m proto.Message) error {
 	req := m.(*pb.SetPriceRequest)
 	change := req.Prices[0]
-	for i, tier := range change.Tiers {
-		switch {
-		case tier.Above == "" && tier.Price != "":
-			return fault.Invalid.New("enter the quantity above which this price applies").With("field", boundInput(i))
-		case tier.Above != "" && tier.Price == "":
-			return fault.Invalid.New("enter the price of this tier").With("field", tierPriceInput(i))
-		}
-	}
-	change.Tiers = slices.DeleteFunc(change.Tiers, func(tier *pb.UsageTier) bool { return tier.Above == "" })
 	price := priceRefOf(vs)
 	version, err := price.versionAt(v, req.FromUnixNanos)
-	change.Price, change.RemoveTiers = price.amountIn(version), true
-	return err
+	if err != nil {
+		return err
+	}
+	metric := pricing.FindMetric(version, price.metric)
+	change.Price, change.RemoveTiers, change.Tiers = price.amountIn(version), true, nil
+	for i := range tiersInForm {
+		tier, err := readTier(vs, i, metric)
+		if err != nil {
+			return err
+		}
+		if tier.Above != "" {
+			change.Tiers = append(change.Tiers, tier)
+		}
+	}
+	return nil
+}
+
+// readTier returns a tier of the form. It requires a bound and all prices, or none of them.
+func readTier(vs values, i int, metric *pb.UsageMetric) (*pb.UsageTier, error) {
+	tier := &pb.UsageTier{Above: vs[boundInput(i)]}
+	if typed, hasOnePrice := vs[tierPriceInput(i, "")]; hasOnePrice {
+		tier.Price = typed
+		return tier, checkTierPrice(tier, typed, i, "")
+	}
+	for _, usual := range metric.Prices {
+		typed := vs[tierPriceInput(i, usual.Asset)]
+		if err := checkTierPrice(tier, typed, i, usual.Asset); err != nil {
+			return nil, err
+		}
+		if typed == "" {
+			continue
+		}
+		amount, err := unit.ParsePrice(typed, usual.Asset, metric.Unit)
+		if err := cmp.Or(pricing.CheckDecimalMark(typed), err); err != nil {
+			return nil, aboutInput(err, tierPriceInput(i, usual.Asset))
+		}
+		tier.Prices = append(tier.Prices, &pb.UsagePrice{Asset: usual.Asset, Amount: amount})
+	}
+	return tier, nil
+}
+
+func checkTierPrice(tier *pb.UsageTier, typed string, i int, asset string) error {
+	switch {
+	case tier.Above == "" && typed != "":
+		return fault.Invalid.New("enter the quantity above which this price applies").With("field", boundInput(i))
+	case tier.Above != "" && typed == "":
+		return fault.Invalid.New("enter the price of this tier").With("field", tierPriceInput(i, asset))
+	}
+	return nil
 }
