@@ -37,6 +37,7 @@ var fileActions = merged(shareActions, moveActions, trashActions, map[string]act
 	},
 	"prepay-drive": {
 		title: "Prepay {path}", call: pb.Drive_Change_FullMethodName, allowed: mayInDrive("Admin"), button: "Prepay",
+		intro:  "The drive's size is then fixed until the term ends. Removing the drive releases what is still reserved.",
 		inputs: prepayInputs(ofFile, false),
 		done:   "Prepaid {path}.", answer: confirmPrepayment, next: toFile,
 	},

@@ -176,7 +176,7 @@ var allocationActions = map[string]action{
 	"pay-debts": {
 		title: "Pay the debt of {project}", call: pb.Usage_PayDebts_FullMethodName, allowed: mayChangeAllocation, facts: debtFacts,
 		inputs: []input{ofAllocation, inProject}, button: "Pay",
-		warning: "Allocation {allocation} pays for usage outside its own period, the oldest first, as far as its money lasts.",
+		warning: "Allocation {allocation} pays for usage outside its own period, the oldest first, as far as its money lasts. This cannot be taken back.",
 		answer:  paidDebtsAnswer, next: toProject,
 	},
 	"cancel-allocation": {

@@ -20,6 +20,7 @@ var (
 var refundActions = map[string]action{
 	"refund-job": {
 		title: "Refund job {id}", call: pb.Job_Refund_FullMethodName, facts: jobRefundFacts, button: "Refund",
+		intro: "A refund of this job cannot be taken back. Preview shows who gets the money.",
 		inputs: []input{
 			{field: "id", fixed: true}, {as: "asset", fixed: true, optional: true},
 			{field: "amount", label: "Amount", help: "The default is all that has not been refunded yet.", kind: amountKind, optional: true},

@@ -95,17 +95,67 @@ var acceptedSamples = map[string]map[string]string{
 	"add-price":       {"revenue": "/account/centre/revenue/hpc"},
 	"grant-role":      {"principal": "/user/bo"},
 	"grant-this-role": {"principal": "/user/bo"},
+	"prepay-drive":    {"size_bytes": "1 GiB", "paid_until": "2000-01-31"},
 	"restore-file":    {"to": ""},
 	"set-tiers":       {"free": "5 core-hours", "from": "2000-06-01"},
 }
 
-// formsRefusedInTheFixture lists the forms that filledCentre refuses, with what they would need.
-var formsRefusedInTheFixture = map[string]string{
-	"lend-key":        "an S3 store",
-	"mail-statements": "a mail server",
-	"pay-debts":       "a debt from before the allocation",
-	"prepay-drive":    "a priced drive of a fixed size",
-	"refund-job":      "a job that a worker has run",
+// formsWithAStore need a real S3 store, which a bubble of synctest cannot reach. TestEverydayTasks sends them twice.
+var formsWithAStore = []string{"lend-key"}
+
+// prepareMoneyForms adds a debt, a job that has run, a price for drives and a mail server. It returns the addresses
+// of the forms that need them.
+func (c *filledCentre) prepareMoneyForms(t *testing.T) (addresses map[string]string) {
+	api, ctx, must := c.Operator(), t.Context(), check(t)
+	must(api.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+		Resource: "/resource/storage/main", Name: "storage", WithoutPrice: "fail", Revenue: []string{"/account/revenue"},
+		Metrics: []*pb.UsageMetric{{Name: "storage", Unit: "GiB-day", Function: "sum", Per: 86_400_000 << 30, Prices: []*pb.UsagePrice{{Asset: "EUR", Amount: "0.01"}}}},
+	}}))
+	// The month's statements are empty, so nothing connects to this address.
+	must(pb.NewNotifyClient(api).PutMailServer(ctx, &pb.PutMailServerRequest{Address: "localhost:1", From: "hpc@example.org"}))
+	return map[string]string{
+		"pay-debts":  "/do/pay-debts?project=/project/debtor&allocation=" + c.allocateAfterADebt(t),
+		"refund-job": "/do/refund-job?asset=EUR&id=" + c.runPricedJob(t),
+	}
+}
+
+// allocateAfterADebt returns an allocation of /project/debtor that begins after the usage for which the project owes.
+func (c *filledCentre) allocateAfterADebt(t *testing.T) (allocation string) {
+	const project = "/project/debtor"
+	api, ctx, must := c.Operator(), t.Context(), check(t)
+	must(api.Project.Create(ctx, &pb.CreateProjectRequest{Path: project, Manager: "/user/mia"}))
+	must(api.Allocation.Grant(ctx, &pb.GrantAllocationRequest{Project: project, Source: "/account/grant", Amount: "1", EndUnixNanos: inDays(1)}))
+	time.Sleep(time.Second) // in virtual time
+	must(api.Usage.Submit(ctx, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
+		Source: "slurm/hpc", Id: "6000-1", Project: project, Resource: "/resource/hpc", Plan: "basic", Instance: "batch", Consumer: "mia",
+		EndUnixNanos: time.Now().UnixNano(), Measures: []*pb.UsageMeasure{{Name: "billing", Quantity: "36000000"}},
+	}}}))
+	must(api.Usage.Settle(ctx, &pb.SettleUsageRequest{Project: project}))
+	time.Sleep(time.Second)
+	later, err := api.Allocation.Grant(ctx, &pb.GrantAllocationRequest{
+		Project: project, Source: "/account/grant", Amount: "500", StartUnixNanos: time.Now().UnixNano(), EndUnixNanos: inDays(300),
+	})
+	must(later, err)
+	return later.Allocation.Id
+}
+
+// runPricedJob returns the id of a job that has cost 10 EUR.
+func (c *filledCentre) runPricedJob(t *testing.T) (id string) {
+	ctx, must := t.Context(), check(t)
+	c.admin.newResource("farm", "queue", "price", "3600").says(t, "per core-hour")
+	must(c.Operator().Job.CreateQueue(ctx, &pb.CreateQueueRequest{Path: "/queue/farm", Resource: "/resource/farm", Plan: "basic"}))
+	c.Clause("/queue/farm", "Work")
+	size, worker := &pb.JobSize{CoreThousandths: 1000}, c.As("/user/stranger").Job
+	spec := &pb.JobSpec{Queue: "/queue/farm", Project: "/project/p", Command: []string{"true"}, Size: size, TimeLimitSeconds: 10}
+	must(c.As("/user/admin").Job.Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}}))
+	joined, err := worker.Join(ctx, &pb.JoinWorkersRequest{Queues: []string{"/queue/farm"}, Size: size, LeaseSeconds: 60})
+	must(joined, err)
+	taken, err := worker.Take(ctx, &pb.TakeJobsRequest{Worker: joined.Worker, Free: size, Max: 1})
+	must(taken, err)
+	job := taken.Jobs[0]
+	time.Sleep(10 * time.Second) // in virtual time
+	must(worker.Complete(ctx, &pb.CompleteJobRequest{Id: job.Id, Token: job.Token, Milliseconds: 10_000}))
+	return job.Id
 }
 
 // prepareAllForms gives more forms something to do, and returns the addresses of those that need a certain one.
@@ -122,14 +172,14 @@ func (c *filledCentre) prepareAllForms(t *testing.T) (addresses map[string]strin
 	must(ended, err)
 	must(api.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: []string{ended.Jobs[0].Id}}))
 
+	addresses = c.prepareMoneyForms(t)
 	c.crawl(t)
 	c.preferLinksOf(t, c.admin.get("/files/?path=/drive/p/d/notes.txt"))
 	time.Sleep(time.Second) // in virtual time, so that what the fixture has set is in the past
-	return map[string]string{
-		"remove-denial":   "/do/remove-denial?path=/data/wide&to=/user/bo&operations=Read",
-		"retry-job":       "/do/retry-job?id=" + ended.Jobs[0].Id,
-		"separate-folder": "/do/separate-folder?path=/drive/p/d/inner/",
-	}
+	addresses["remove-denial"] = "/do/remove-denial?path=/data/wide&to=/user/bo&operations=Read"
+	addresses["retry-job"] = "/do/retry-job?id=" + ended.Jobs[0].Id
+	addresses["separate-folder"] = "/do/separate-folder?path=/drive/p/d/inner/"
+	return addresses
 }
 
 // getAfterTerms opens a form, and first accepts the terms of use if the console asks for that.
@@ -177,13 +227,30 @@ func TestEveryFormHasOneEffectAndOneAnswer(t *testing.T) {
 					address = c.addressOf(declared)
 				}
 				refusals[declared.Name] = c.submitTwice(namedTest{t, declared.Name}, declared.Name, address)
-				return refusals[declared.Name] == nil || formsRefusedInTheFixture[declared.Name] != ""
+				return refusals[declared.Name] == nil || slices.Contains(formsWithAStore, declared.Name)
 			})
 		})
 	}
 	for _, declared := range waiting {
 		t.Errorf("%s needs a fixture or a sample: %q", declared.Name, refusals[declared.Name])
 	}
+}
+
+func TestTheTermsAreAcceptedOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startFilledCentre(t)
+		check(t)(c.Operator().Identity.SetPassword(t.Context(), &pb.SetPasswordRequest{Principal: "/user/admin", Password: formSamples["password"]}))
+		c.admin.post("/login", "principal", "admin", "password", formSamples["password"]).want(t, http.StatusOK, "accept these terms")
+		terms := c.admin.get("/terms").shownForms(t, "post")[0]
+		if terms.values.Get("once") == "" {
+			t.Error("the form has no id")
+		}
+		if refusal := c.submitRepeatedly(t, terms); refusal != nil {
+			t.Errorf("got the refusal %q", refusal)
+		}
+		c.admin.get("/terms").says(t, "You accepted them")
+	})
 }
 
 // The browser never shows the first answer to a double click. A new copy of the form is another submission.

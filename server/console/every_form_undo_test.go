@@ -36,6 +36,7 @@ var undoneBy = map[string][]string{
 	"grant-this-role":        {"revoke-role"},
 	"invite-guest":           {"revoke-invitation"},
 	"open-account":           {"change-account", "freeze-account", "close-account"},
+	"prepay-drive":           {"remove-drive"},
 	"publish-file":           {"end-share"},
 	"refund-slurm-job":       {"undo-slurm-refund"},
 	"renew-allocation":       {"reduce-allocation", "cancel-allocation"},
@@ -51,11 +52,10 @@ var undoneBy = map[string][]string{
 // notUndone lists the other forms that create something, with the reason why no form ends it.
 var notUndone = map[string]string{
 	"separate-folder": "remove-drive requires an empty drive, so it cannot make this a folder again, and the form says so",
-	"prepay-drive":    "a prepaid term is a purchase",
-	"lend-key":        "the credentials expire",
+	"lend-key":        "the store has issued the credentials, and no call revokes them before they expire",
 	"mail-statements": "mail cannot be recalled",
-	"refund-job":      "the API cannot charge a refunded job again",
-	"pay-debts":       "the debt was due",
+	"refund-job":      "the API cannot charge a refunded job again, and the form says so",
+	"pay-debts":       "the API cannot make a paid debt due again, and the form says so",
 }
 
 // verbsThatCreateNothing start the names of the forms that change, end or show something that exists.

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"crypto/rand"
 	"net/http"
 	"strconv"
 
@@ -19,6 +20,9 @@ type termsPage struct {
 	// Edits reports that the user may change the terms.
 	Edits bool
 }
+
+// Once identifies this copy of the form.
+func (termsPage) Once() string { return rand.Text() }
 
 // afterTerms calls show if the user has accepted the terms of use, and otherwise redirects to the terms. A submitted
 // form always passes, because its text would be lost if the terms had changed while it was being filled in.
@@ -52,7 +56,7 @@ func showTerms(v *visit, status int, refusal string) (err error) {
 
 func acceptTerms(v *visit) error {
 	version, _ := strconv.ParseUint(v.PostFormValue("version"), 10, 64) // the API refuses any but the current one
-	_, err := pb.NewPeopleClient(v.Caller).AcceptTerms(v.Context(), &pb.AcceptTermsRequest{Version: version})
+	_, err := pb.NewPeopleClient(v.Caller).AcceptTerms(v.once(), &pb.AcceptTermsRequest{Version: version})
 	if fault.KindOf(err) == fault.Conflict {
 		return showTerms(v, http.StatusConflict, fault.Message(err))
 	}
