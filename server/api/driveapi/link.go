@@ -302,7 +302,7 @@ func (a *API) postByLink(w http.ResponseWriter, r *http.Request, l drive.Link, f
 		return writePage(w, http.StatusCreated, page{Title: uploadTitle, Form: true, Back: l.Read, Notice: "Uploaded " + name + "."})
 	case kind == fault.Invalid, kind == fault.Conflict, kind == fault.Insufficient, kind == fault.Exhausted:
 		formfile.Discard(w, form)
-		return writePage(w, rest.Status(err), page{Title: uploadTitle, Form: true, Back: l.Read, Refusal: "Not uploaded: " + fault.Message(err) + "."})
+		return writePage(w, rest.Status(err), page{Title: uploadTitle, Form: true, Back: l.Read, Refusal: "Not uploaded: " + whyNotUploaded(err, l) + "."})
 	}
 	return err
 }

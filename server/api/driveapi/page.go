@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"acquired/fsm/drive"
 	"acquired/proto/fault"
 	"acquired/server/rest"
 	"acquired/server/shared/textfile"
@@ -74,4 +75,12 @@ func writeRefusalPage(w http.ResponseWriter, err error) error {
 	}
 	forgetFile(w)
 	return writePage(w, status, p)
+}
+
+// whyNotUploaded words the refusal of an upload for the visitor of a link, who knows its files only by their names.
+func whyNotUploaded(err error, l drive.Link) string {
+	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details["limit"] == "link" {
+		return "the file is larger than what this link still accepts. Ask its sender for a new link"
+	}
+	return strings.ReplaceAll(fault.Message(err), strings.TrimSuffix(l.Root(), "/")+"/", "")
 }

@@ -71,6 +71,10 @@ async function opensLinks(visitor) {
   await visitor.submit('Upload');
   await visitor.sees('Uploaded "essay".txt.');
   await visitor.inspect('drop-link');
+  await visitor.page.goto(as('manager', `drive link ${folder} --drop --max-upload 1MiB`));
+  await visitor.page.getByLabel('Add a file').setInputFiles(file('thesis.bin', Buffer.alloc(2 << 20)));
+  await visitor.submit('Upload');
+  await visitor.sees('the file is larger than what this link still accepts');
 
   const url = as('manager', 'drive link /drive/climate/data --write');
   await visitor.page.goto(url);
