@@ -84,16 +84,20 @@ func followLinks(t *testing.T, start string) int {
 	return len(foundOn)
 }
 
-// operatorPages are about the cluster, the access rules and the log, in the terms of the reference.
-var operatorPages = regexp.MustCompile(`^/(cluster|tree|audit|review|do/(grant|deny|revoke)-permission)\b`)
+var (
+	// operatorPages use the terms of the reference.
+	operatorPages = regexp.MustCompile(`^/cluster\b`)
+	// pagesOfPaths name every object by its path, also the account of an allocation.
+	pagesOfPaths = regexp.MustCompile(`^/(tree|audit|review|do/(grant|deny|revoke)-permission)\b`)
+)
 
 var (
-	// literalText is a command to copy, the command or output of a job, or the fields of a request that the user can unfold.
-	literalText = regexp.MustCompile(`(?s)<details><summary>All fields of .*?</details>|<code>.*?</code>|<pre.*?</pre>|<th scope="row">Command</th><td>[^<]*`)
+	// literalText is a command to copy, the command or output of a job, or what the user can unfold of a request or an audit line.
+	literalText = regexp.MustCompile(`(?s)<details><summary>All fields of .*?</details>|<details class="record".*?</details>|<code>.*?</code>|<pre.*?</pre>|<th scope="row">Command</th><td>[^<]*`)
 	inlineTag   = regexp.MustCompile(`</?(b|i)>`)
 	anyTag      = regexp.MustCompile(`<[^>]*>`)
 	// internals are words that need the glossary, numbers of shares, counts of bytes, and flags.
-	internals = regexp.MustCompile(`(?i)\b(leaf|clauses?|backers?|share \d+\.\d+|plan basic|keep others|\d{4,} bytes)\b|[,(] ?most \d|[ (]--[a-z]`)
+	internals = regexp.MustCompile(`(?i)\b(leaf|clauses?|backers?|principals?|scancel|share \d+\.\d+|plan basic|keep others|\d{4,} bytes)\b|[,(] ?most \d|[ (]--[a-z]`)
 	// allocationAccount matches the name of an allocation's account, and whether its project follows.
 	allocationAccount = regexp.MustCompile(`allocation-\d+( of \w)?`)
 )
@@ -108,7 +112,7 @@ func wantNoInternals(t *testing.T, page *url.URL, body string) {
 	words = html.UnescapeString(strings.Join(strings.Fields(anyTag.ReplaceAllString(words, " ")), " "))
 	found := internals.FindAllStringIndex(words, 1)
 	for _, match := range allocationAccount.FindAllStringSubmatchIndex(words, -1) {
-		if hasProject := match[2] >= 0; !hasProject {
+		if hasProject := match[2] >= 0; !hasProject && !pagesOfPaths.MatchString(page.Path) {
 			found = append(found, match)
 			break
 		}

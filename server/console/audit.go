@@ -1,6 +1,9 @@
 package console
 
 import (
+	"cmp"
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -30,6 +33,31 @@ const (
 	// maxAuditSearchFetches replaces it when an administrator or auditor searches for a text or a refusal.
 	maxAuditSearchFetches = 30
 )
+
+// IsFiltered reports whether the user looks for certain lines, and so wants to read all of each.
+func (p auditPage) IsFiltered() bool { return p.Text != "" || p.Path != "" || p.Principal != "" }
+
+// loggedTerm matches the terms of the log that pages avoid.
+var loggedTerm = regexp.MustCompile(quotedText + `| (?:clauses?|plan|(?:share|link) \d+\.\d+)`)
+
+// auditHeadline returns the summary of a line in the words of the other pages. The page also has it as recorded.
+func auditHeadline(line *pb.AuditLine) string {
+	const maxBytes, shortenedRunes = 300, 100
+	headline := reword(cmp.Or(line.What, line.Command), loggedTerm, func(term string) string {
+		switch word, _, _ := strings.Cut(term[1:], " "); word {
+		case "clause", "clauses":
+			return strings.Replace(term, "clause", "access rule", 1)
+		case "plan":
+			return " price list"
+		default:
+			return " " + word
+		}
+	})
+	if len(headline) > maxBytes {
+		return fmt.Sprintf("%.*s…", shortenedRunes, headline)
+	}
+	return headline
+}
 
 func audit(v *visit) (err error) {
 	query := v.URL.Query()

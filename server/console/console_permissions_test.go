@@ -87,7 +87,7 @@ func TestADrivesPageNamesItsReaders(t *testing.T) {
 		managers.says(t, "ann , bo by the access rules for members of /project/p", "Grant access", "can be incomplete", "Shares and public links", "!everyone", "!sam")
 		managers.omits(t, `?operation=Spend`, `?operation=VouchFor`)
 		answer := mia.get(drivePermissions + "?operation=Read")
-		answer.says(t, "Principals that may Read /drive/p/d ann , bo")
+		answer.says(t, "Those who may Read /drive/p/d ann , bo")
 		answer.want(t, http.StatusOK, "?operation=Read&amp;principal=%2Fuser%2Fann")
 		mia.get(drivePermissions+"?operation=Read&principal=/user/ann").says(t, "/user/ann may Read", "are left out")
 		mia.get(drivePermissions+"?operation=Read&principal=/user/sam").want(t, http.StatusForbidden, "may not Read")

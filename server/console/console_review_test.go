@@ -58,7 +58,7 @@ func TestAccessReviewHasLinksAndIsInOrderOfTime(t *testing.T) {
 		auditor, today := logIn(t, cluster, "/user/auditor"), time.Now().UTC().Format(time.DateOnly)
 
 		for _, query := range []string{"?path=p", "?path=p&from=" + today} {
-			auditor.get("/review"+query).want(t, http.StatusOK, "<td>anyone with the link", "Read on /drive/p/run7", "<small>link ", "when it was shared")
+			auditor.get("/review"+query).want(t, http.StatusOK, "<td>anyone with the link", "Read on /drive/p/run7", "<small>a public link<", "when it was shared")
 			auditor.get("/review.csv"+query).want(t, http.StatusOK, ",anyone with the link,link ")
 		}
 		query := "?path=/data&from=" + today

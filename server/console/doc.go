@@ -5,8 +5,8 @@
 //
 // # Source files
 //
-//   - Routing and layout: web.go, menu.go, centre.go, scripts.go.
-//   - Helpers for pages: text.go, paging.go, search.go, person.go, chart.go, curve.go.
+//   - Routing and layout: web.go, routes.go, menu.go, centre.go, scripts.go.
+//   - Helpers for pages: text.go, advice_words.go, paging.go, search.go, person.go, chart.go, curve.go.
 //   - Logins and sessions: session.go, login_cookie.go, sso.go, oauth.go, device.go, codes.go,
 //     code_repeat.go, terms.go.
 //   - The form framework: form*.go, filter*.go, field_refusal.go, person_input.go, transaction.go,

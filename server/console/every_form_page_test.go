@@ -209,12 +209,13 @@ func (p page) messages(t testing.TB) (messages []string) {
 }
 
 var (
-	// A message may suggest a whole command for something that the console cannot do.
-	wholeCommand = regexp.MustCompile(`acquired [a-z]+ .*`)
-	notForPeople = regexp.MustCompile(`\b\d{18,19}\b|\d\dT\d\d:\d\d|unix_nanos|[ (]--[a-z]|(?i:\b(leaf|clauses?|backers?)\b)|plan basic|keep others`)
+	// A message may suggest these commands, because they set up what the console has no form for.
+	wholeCommand = regexp.MustCompile(`acquired (queue (create|change)|quota set|price put)\b.*`)
+	notForPeople = regexp.MustCompile(`\b\d{18,19}\b|\d\dT\d\d:\d\d|unix_nanos|[ (]--[a-z]|acquired [a-z]+ [a-z]|scancel|\d{5,} bytes|` +
+		`(?i:\b(leaf|clauses?|backers?|share \d+\.\d+)\b)|plan basic|keep others`)
 )
 
-// wantPlainMessages checks that no message of the page has a raw instant, a flag or an internal word.
+// wantPlainMessages checks that no message of the page has a raw instant or size, a command, a flag or an internal word.
 func (p page) wantPlainMessages(t testing.TB) {
 	t.Helper()
 	for _, message := range p.messages(t) {

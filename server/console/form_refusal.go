@@ -59,7 +59,6 @@ func (f *form) blame(refusal *fault.Fault) {
 	if plan := f.values["plan"]; plan != "" { // pages call it a price list
 		message = strings.ReplaceAll(message, "plan "+plan+" ", "the price list "+fault.Quote(plan)+" ")
 	}
-	message = unlinkCommand.ReplaceAllString(message, `"Change what it renews" on the project's page`)
 	if f.Request && refusal.Details["field"] == "reason" {
 		f.Reason.Refusal = message
 		return
@@ -128,9 +127,6 @@ func (in input) clueIn(refusal *fault.Fault, value string) clue {
 func (in input) hasPassed(value string) bool {
 	return in.inclusive && value != "" && value < time.Now().UTC().Format(time.DateOnly)
 }
-
-// unlinkCommand is a command that a refusal suggests, and for which the console has a form.
-var unlinkCommand = regexp.MustCompile(`"acquired allocation change \d+ --renews none"`)
 
 // mentions reports whether a message has text as a whole word or phrase.
 func mentions(message, text string) bool {

@@ -24,7 +24,7 @@ type reviewPage struct {
 	Rows                  list[reviewRow]
 }
 
-// reviewRow has a row's texts, as the CSV has them.
+// reviewRow has a row's texts. The CSV also has the ids of shares and links.
 type reviewRow struct {
 	*pb.AccessReviewRow
 	Who, Where, Via, Status, GrantedThrough, ChangedThrough string
@@ -173,16 +173,25 @@ func allChanges(ctx context.Context, v *visit, req *pb.AccessReviewRequest) (*pb
 func describeReview(all []*pb.AccessReviewRow) (described []reviewRow) {
 	for _, row := range all {
 		described = append(described, reviewRow{
-			AccessReviewRow: row, Who: history.Who(row), Where: history.Where(row), Via: reviewReason(row), Status: history.ReviewStatus(row),
+			AccessReviewRow: row, Who: history.Who(row), Where: history.Where(row), Via: reviewReason(row), Status: reviewStatus(row),
 			GrantedThrough: history.Through(row.Grant.GetGranted()), ChangedThrough: history.Through(row.Cause),
 		})
 	}
 	return described
 }
 
+// reviewStatus is history.ReviewStatus without the term for those who back a share.
+func reviewStatus(row *pb.AccessReviewRow) string {
+	return strings.Replace(history.ReviewStatus(row), "backed by ", "with the permissions of ", 1)
+}
+
 // reviewReason names the grant, the role or the share that a row's access comes from.
 func reviewReason(row *pb.AccessReviewRow) string {
 	switch grant := row.Permission; {
+	case grant == nil && row.Delegated.GetKind() == "share":
+		return "a share"
+	case grant == nil && row.Delegated.GetKind() == "link":
+		return "a public link"
 	case grant == nil:
 		return history.Role(row)
 	case grant.To == row.Principal:

@@ -49,6 +49,8 @@ var functions = template.FuncMap{
 	"negative":      func(amount string) bool { return strings.HasPrefix(amount, "-") },
 	"groups":        groups,
 	"sentence":      sentence,
+	"headline":      auditHeadline,
+	"reworded":      inConsoleWords,
 	"person":        showPerson,
 	"personlogin":   showPersonLogin,
 	"named":         showNamed,
@@ -175,10 +177,10 @@ func groups(amount string) (parts []string) {
 	return append([]string{amount}, parts...)
 }
 
-// sentence prepares a message of the API for a page. It rewrites its times, drops its hints at flags, capitalizes it
-// and adds a full stop.
+// sentence prepares a message of the API for a page. It rewrites its times and its advice, drops its hints at flags,
+// capitalizes it and adds a full stop.
 func sentence(message string) string {
-	message = readableTimes(reword(message, flagHint, func(string) string { return "" }))
+	message = readableTimes(reword(inConsoleWords(message), flagHint, func(string) string { return "" }))
 	if message == "" || strings.HasPrefix(message, "/") {
 		return message
 	}

@@ -1,6 +1,13 @@
 package console
 
-import "testing"
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
 
 func TestSentenceKeepsWhatUsersWrote(t *testing.T) {
 	t.Parallel()
@@ -18,5 +25,46 @@ func TestSentenceKeepsWhatUsersWrote(t *testing.T) {
 		if got := sentence(message); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestAdviceNamesPagesInPlaceOfCommands(t *testing.T) {
+	t.Parallel()
+	for _, r := range rewordings {
+		said := strings.ReplaceAll(r.said, "%s", "7")
+		shown := strings.NewReplacer("$1", "7", "$2", "7", "$3", "7").Replace(r.shown)
+		if got, want := sentence("it failed: "+said), "It failed: "+shown+"."; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	const named = `no file "add --purge to delete them permanently"`
+	if got := inConsoleWords(named); got != named {
+		t.Errorf("got %q, want the quoted name as it was", got)
+	}
+}
+
+// A rewording would silently stop working if its message changed.
+func TestTheAPIStillSaysWhatIsReworded(t *testing.T) {
+	t.Parallel()
+	unseen := slices.Clone(rewordings)
+	visit := func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
+			return err
+		}
+		content, err := os.ReadFile(name)
+		source := string(content)
+		unseen = slices.DeleteFunc(unseen, func(r rewording) bool {
+			lacks := func(part string) bool { return !strings.Contains(source, part) }
+			return !slices.ContainsFunc(strings.Split(r.said, "%s"), lacks)
+		})
+		return err
+	}
+	for _, root := range []string{"../../fsm", "../shared/frontend"} {
+		if err := filepath.WalkDir(root, visit); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, r := range unseen {
+		t.Errorf("no message has %q", r.said)
 	}
 }

@@ -58,7 +58,7 @@ await withPage({ baseURL: origin }, async (page) => {
   await user.open('Files', 'results');
   await user.inspect('access-drive');
   await user.follow('Who has access', 'Grants and rules');
-  await user.submit('Check', { Operation: { option: 'Read' }, Principal: 'dora' });
+  await user.submit('Check', { Operation: { option: 'Read' }, Person: 'dora' });
   await user.sees('Shares can let /user/dora Read');
   await user.inspect('access-check');
   await user.follow('Grant access');

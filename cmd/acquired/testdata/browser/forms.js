@@ -38,9 +38,9 @@ const steps = {
     await isRefused(user, 'to', '2020-01', 'is before the first');
     await user.inspect('statement-months');
     await user.page.goto('/tree/project/climate');
-    await user.submit('Check', { Operation: { option: 'Read' }, Principal: 'nobody' });
+    await user.submit('Check', { Operation: { option: 'Read' }, Person: 'nobody' });
     await isRefused(user, 'principal', 'nobody', 'No user');
-    await user.submit('Check', { Principal: 'sam' });
+    await user.submit('Check', { Person: 'sam' });
     await user.sees(/may (not )?Read \/project\/climate/);
   },
   async 'a credit is typed with its currency'(user) {

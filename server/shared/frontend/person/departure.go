@@ -257,7 +257,7 @@ func (d *departure) toStopJob() string {
 
 // finish adds the last warnings, which are the same after every kind of departure, and returns all.
 func (d *departure) finish() []string {
-	d.warn(d.slurmJobs, "the user's running Slurm jobs continue: %s; to stop one: scancel ID")
+	d.warn(d.slurmJobs, "the user's running Slurm jobs continue: %s"+d.advise("to stop one", "scancel ID", "ask an administrator of that cluster"))
 	if d.failure != nil {
 		return append(d.warnings, "the search for the user's grants, shares, links and running jobs is incomplete: "+d.failure.Error())
 	}
