@@ -13,6 +13,8 @@ func TestBrowserRowsOfFilesAndPeople(t *testing.T) {
 	t.Parallel()
 	needProgram(t)
 	estate.Need(t, "chromium")
-	mail := estate.StartMailpit(t)
-	browse(t, "files.js", *screens, "SMTP="+mail.Address(), fmt.Sprintf("MAILPIT=127.0.0.1:%d", mail.Port+1))
+	onBothScreens(t, func(t *testing.T, screen string) {
+		mail := estate.StartMailpit(t)
+		browse(t, "files.js", *screens, screen, "SMTP="+mail.Address(), fmt.Sprintf("MAILPIT=127.0.0.1:%d", mail.Port+1))
+	})
 }

@@ -11,5 +11,5 @@ func TestBrowserRowsOfMoney(t *testing.T) {
 // TestBrowserRowsOfUndoing: in a real browser, the office undoes a wrong payer, price, account and resource.
 func TestBrowserRowsOfUndoing(t *testing.T) {
 	t.Parallel()
-	browse(t, "undo.js", *screens)
+	onBothScreens(t, func(t *testing.T, screen string) { browse(t, "undo.js", *screens, screen) })
 }

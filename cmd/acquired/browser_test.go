@@ -56,7 +56,7 @@ func TestOfficeNeedsNoTerminal(t *testing.T) {
 
 func TestJobsCanBeSeen(t *testing.T) {
 	t.Parallel()
-	browse(t, "jobs.js", *screens)
+	onBothScreens(t, func(t *testing.T, screen string) { browse(t, "jobs.js", *screens, screen) })
 }
 
 // TestScreens draws all pages.
@@ -66,6 +66,14 @@ func TestScreens(t *testing.T) {
 	}
 	browse(t, "draw.js", *screens)
 	browseWith(t, []string{"--sample"}, "sample.js", *screens)
+}
+
+// onBothScreens runs a test on a desktop and on a phone. screen is the variable that tells a program which.
+func onBothScreens(t *testing.T, test func(t *testing.T, screen string)) {
+	t.Helper()
+	for _, screen := range []string{"desktop", "phone"} {
+		t.Run(screen, func(t *testing.T) { test(t, "SCREEN="+screen) })
+	}
 }
 
 // browse runs a program of testdata/browser on the example of a new node.

@@ -1,5 +1,8 @@
 import { chromium } from 'playwright-core';
 
+// onPhone reports whether the tasks are done on a narrow screen.
+export const onPhone = process.env.SCREEN === 'phone';
+
 // withPage starts the browser that $CHROMIUM names, and ends it after use has used a page of it.
 export async function withPage(options, use) {
   const browser = await chromium.launch({
@@ -10,7 +13,7 @@ export async function withPage(options, use) {
     ],
   });
   try {
-    const page = await browser.newPage(options);
+    const page = await browser.newPage({ ...(onPhone && { viewport: { width: 390, height: 860 } }), ...options });
     page.setDefaultTimeout(120_000); // the machine may be busy
     await use(page);
   } finally {

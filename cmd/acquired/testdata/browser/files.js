@@ -124,6 +124,7 @@ const withScript = {
     await user.open('Users', 'New user');
     await user.submit('Save', { 'User name': 'wei', 'Full name': 'Wei Chen', 'E-mail address': 'wei@example.org' });
     await user.open('Users');
+    await user.sees(/maria \/role\/member \d+ \w+ \d{4}/, 'wei@example.org');
     await user.inspect('people-users');
     await user.follow('/role/member', 'Grant this role');
     await user.submit('Grant', { To: 'Wei Chen', 'Last day': dateIn(30) });

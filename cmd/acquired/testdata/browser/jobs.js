@@ -33,6 +33,7 @@ try {
   const sweep = String.raw`printf 'fit 10%%\rfit 100%%\n' >&2; [ $ACQUIRED_TASK != 13 ] || { printf '\033[1;31mError:\033[0m the matrix is singular\n' >&2; exit 3; }`;
   assert.throws(() => run('--context ines job submit batch --name sweep --array 11-14 --tries 1 --wait --out /drive/reef/data/sweep -- sh -c', sweep), /failed/);
   run('--context ines job submit batch --name survey --memory 1G --wait --out /drive/reef/data/survey -- sh -c', 'mkdir out/north; echo corals,42 >out/north/count.csv; echo 1 >model.pt');
+  run('--context ines job submit batch --name tidy --wait --out /drive/reef/data/tidy -- sh -c', 'mkdir out/empty; echo 1 >out/result.txt');
   run('--context ines job retry survey');
   run('--context ines job wait survey');
   run('--context otto job submit batch --name long --cores 3 --memory 4G -- sleep 3000');
@@ -65,7 +66,7 @@ try {
     await ines.inspect('filtered-jobs');
 
     await ines.follow('survey');
-    await ines.sees(/survey succeeded files not stored Deleted .* "model\.pt"/, /Result files north\/count\.csv 10 B \S+\.(out|err) \d/);
+    await ines.sees(/survey succeeded files not stored Not stored, but .* can fetch them .*: "model\.pt"/, /Result files north\/count\.csv 10 B \S+\.(out|err) \d/);
     await ines.sees('peak memory', /CPU time 0:00:\d\d, \d+% of the request/);
     await ines.seesNo('before this run');
     assert.match(await ines.download('Download results'), /survey\/north\/count\.csv.*corals,42/s);
@@ -79,6 +80,18 @@ try {
     await ines.follow('data');
     await ines.sees('patients/');
     await ines.inspect('inner-drive');
+
+    await ines.open('Jobs', 'tidy');
+    await ines.sees('tidy succeeded', 'result.txt');
+    await ines.seesNo('not stored');
+    await ines.follow('Retry job');
+    await ines.sees('Cost at most 2 CHF');
+    await ines.submit('Preview', { 'New time limit': '90m', 'New memory': '2 GiB' });
+    await ines.sees('Cost at most 3 CHF');
+    await ines.inspect('retry-with-limits');
+    await ines.submit('Retry job');
+    await ines.sees('This new job repeats job', 'memory: 2.0 GiB, time limit: 1:30:00');
+    run('--context ines job wait', page.url().split('/').at(-1));
 
     await ines.open('Jobs', 'batch');
     await ines.sees('node7', '3 of 8');

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import axe from 'axe-core';
+import { onPhone } from './browser.js';
 import { password } from './centre.js';
 
 export class Person {
@@ -44,6 +45,16 @@ export class Person {
     await this.leave(this.page.getByRole('button', { name: button, exact: true }));
   }
 
+  // submitTwice is submit with a double click: the node answers the first click, but the browser never sees that answer.
+  async submitTwice(button, fields) {
+    const sendFirst = async (route) => {
+      await route.fetch({ maxRedirects: 0 });
+      await route.continue();
+    };
+    await this.page.route('**/do/*', sendFirst, { times: 1 });
+    await this.submit(button, fields);
+  }
+
   async search(text) {
     const box = this.page.getByRole('search').getByLabel('Search');
     await box.fill(text);
@@ -53,6 +64,13 @@ export class Person {
   async leave(element) {
     assert.ok(await element.count(), `${this.page.url()} lacks ${element}:\n${await this.text()}`);
     await Promise.all([this.page.waitForEvent('load'), element.click()]);
+    if (onPhone && (await this.isTooWide())) {
+      this.problems.push(`${this.page.url()} is wider than a phone`);
+    }
+  }
+
+  isTooWide() {
+    return this.page.evaluate(() => document.documentElement.scrollWidth > window.innerWidth);
   }
 
   async download(name, role = 'link') {
@@ -76,7 +94,11 @@ export class Person {
   }
 
   // inspect checks the page's accessibility, in light colours on a wide screen and dark ones on a narrow one.
+  // A run on a phone leaves that to the run on a desktop.
   async inspect(name) {
+    if (onPhone) {
+      return;
+    }
     const { page } = this;
     await page.evaluate(axe.source);
     for (const [colorScheme, size, width] of [['dark', 'narrow', 390], ['light', 'wide', 1280]]) {
@@ -88,7 +110,7 @@ export class Person {
       for (const { id, nodes } of violations.filter(({ impact }) => impact === 'serious' || impact === 'critical')) {
         this.problems.push(`${name}, ${size}: ${id}: ${nodes[0].html}`);
       }
-      if (await page.evaluate(() => document.documentElement.scrollWidth > window.innerWidth)) {
+      if (await this.isTooWide()) {
         this.problems.push(`${name} is wider than a ${size} screen`);
       }
       if (this.screens) {

@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withPage } from './browser.js';
-import { connectDirectory, connectStore, dateIn, setUp } from './centre.js';
+import { acquired, connectDirectory, connectStore, dateIn, setUp } from './centre.js';
 import { helpDesk, unitAdministrator } from './desk.js';
 import { Person } from './person.js';
 
@@ -194,7 +194,9 @@ const member = {
     await user.open('Files');
     await user.inspect('files');
     await user.follow('Get S3 credentials');
-    await user.submit('Get credentials');
+    await user.submitTwice('Get credentials');
+    const loans = JSON.parse(acquired('-o json drive lent /data/sky')).loans;
+    assert.equal(loans.length, 1, 'a double click has borrowed two keys');
     await user.sees('s3://sky/survey/', /AWS_SESSION_TOKEN \S{20}/);
     await user.inspect('secrets');
   },

@@ -101,11 +101,7 @@ const steps = {
   },
   async 'a form that is sent twice is confirmed'(user) {
     await user.open('Accounts', 'New account');
-    await user.page.route('**/do/open-account', async (route) => {
-      await route.fetch({ maxRedirects: 0 }); // the first click, whose answer the browser drops
-      await route.continue();
-    });
-    await user.submit('Save', { Name: 'centre/twice', Currency: 'EUR', Overdraft: '0' });
+    await user.submitTwice('Save', { Name: 'centre/twice', Currency: 'EUR', Overdraft: '0' });
     await user.sees('Opened /account/centre/twice');
   },
 };
