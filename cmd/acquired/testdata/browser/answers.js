@@ -93,6 +93,7 @@ const steps = {
   async 'the audit log of a folder has the end of its share'(user) {
     await user.follow('Stop sharing');
     await user.submit('Stop sharing');
+    acquired('role grant /role/auditor /user/dora');
     await user.logIn('dora');
     await user.open('Audit log');
     await user.submit('Filter', { 'Affected path or person': '/drive/climate/results/raw', 'Done by': 'maria' });
