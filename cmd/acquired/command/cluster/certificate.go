@@ -3,7 +3,10 @@ package cluster
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"io"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -34,13 +37,31 @@ func (c IssuedCertificate) Table(w io.Writer) {
 	cli.Row(w, "Wrote a certificate for "+c.Principal+" to "+c.ContextFile+", valid until "+c.Expires)
 }
 
+// readConnection returns a context with the id, addresses and CA of the cluster in the directory files. It prefers
+// operator.context, whose addresses the operator may have edited. Without that file, it uses the nodes' settings.
+func readConnection(files string) (cli.ContextFile, error) {
+	operatorPath := filepath.Join(files, OperatorContextFile)
+	if _, err := os.Lstat(operatorPath); !errors.Is(err, fs.ErrNotExist) {
+		return cli.ReadContextFile(operatorPath)
+	}
+	folder, err := ReadClusterFolder(files)
+	if err != nil {
+		return cli.ContextFile{}, err
+	}
+	connection := cli.ContextFile{Cluster: folder.Authority.Cluster(), CA: string(folder.Authority.CertificatePEM())}
+	for _, node := range folder.Nodes {
+		connection.Addresses = append(connection.Addresses, node.advertisedAddress())
+	}
+	return connection, nil
+}
+
 // WriteCertificate signs a certificate, and writes it to a new context file. files is the cluster directory, which has the CA.
 func WriteCertificate(files, principal string, operator bool, contextPath string) (issued IssuedCertificate, err error) {
 	folder, err := ReadClusterFolder(files)
 	if err != nil {
 		return issued, err
 	}
-	first, err := cli.ReadContextFile(filepath.Join(files, OperatorContextFile))
+	first, err := readConnection(files)
 	if err != nil {
 		return issued, err
 	}
@@ -70,10 +91,10 @@ func WriteCertificate(files, principal string, operator bool, contextPath string
 }
 
 // MatchCertificate checks that an existing context file has the certificate that WriteCertificate would issue for the same arguments. It
-// accepts an expired certificate, because services renew their certificates without changing the file. It does not need
-// ca.key.
+// accepts an expired certificate, because services renew their certificates without changing the file. It needs
+// ca.key only if operator.context is missing.
 func MatchCertificate(files, principal string, operator bool, contextPath string) (IssuedCertificate, error) {
-	first, err := cli.ReadContextFile(filepath.Join(files, OperatorContextFile))
+	first, err := readConnection(files)
 	if err != nil {
 		return IssuedCertificate{}, err
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
@@ -66,12 +67,24 @@ Agents reload changed files within 10 seconds, or immediately on SIGHUP.`,
 			if err != nil {
 				return err
 			}
+			if len(ids) == 0 && renewed.Context == "" {
+				warnOfMissingOperator(cmd.ErrOrStderr(), files)
+			}
 			return g.Output.Show(cmd.OutOrStdout(), renewed)
 		},
 	}
 	cmd.Flags().StringVar(&files, "files", "", "the directory that cluster init created")
 	cmd.Flags().StringSliceVar(&names, "name", nil, `replace the names that all nodes share, such as a load balancer's; "" removes them`)
 	return cmd
+}
+
+// warnOfMissingOperator says that renew found no operator.context, and how to create one. renew does not create it,
+// because the operator may keep it elsewhere on purpose.
+func warnOfMissingOperator(w io.Writer, files string) {
+	path := filepath.Join(files, OperatorContextFile)
+	fmt.Fprintf(w, "warning: %s does not exist, so no operator's certificate was renewed\n", path)
+	fmt.Fprintf(w, "hint: acquired identity certificate /user/operator --operator --files %s --context-file %s\n",
+		shellescape.Quote(files), shellescape.Quote(path))
 }
 
 // renewFolder renews the certificates of the given nodes in a cluster directory or, without ids, those of all nodes and
