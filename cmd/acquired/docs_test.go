@@ -62,7 +62,9 @@ func TestDocumentScripts(t *testing.T) {
 			env.Setenv("MINIO", "127.0.0.1:"+strconv.Itoa(port+7))
 			env.Setenv("SERVICE", "127.0.0.1:"+strconv.Itoa(port+8))
 			env.Setenv("CHECKOUT", checkout)
+			env.Setenv("LOOPBACK", "127.0.0.1")
 			inheritClock(env)
+			addMachines(env)
 			env.Values[scriptTest{}] = env.T()
 			err := copySamples(env.WorkDir)
 			env.Values[filesAtStart{}] = filesBelow(env.WorkDir)
@@ -93,6 +95,8 @@ func TestDocumentScripts(t *testing.T) {
 			"go":         goCommand,
 			"pymodules":  pythonModules,
 			"expiring":   expiringCertificates,
+			"ssh":        runOnMachine,
+			"scp":        copyBetweenMachines,
 		},
 	})
 }
@@ -402,11 +406,15 @@ var killedJobs = regexp.MustCompile(`^kill( %\d)+$`)
 // exportedOutput is a command whose output goes into a variable. A script runs it, and then "capture".
 var exportedOutput = regexp.MustCompile(`^export \w+=\$\(((?:acquired|ssh) .*)\)$`)
 
+// onMachine is how the line before a block says that its commands run on a node's machine.
+var onMachine = regexp.MustCompile("[Oo]n `(\\w+)`, as root")
+
 // documentCommands gives the lines of sh blocks, and of others those that begin
-// with a prompt. Whether a command runs in the background is left out.
+// with a prompt. Whether a command runs in the background is left out. A command
+// for a node's machine begins with "ssh root@MACHINE", as it does in a script.
 func documentCommands(t *testing.T, path string) (commands []string) {
 	t.Helper()
-	block := ""
+	block, login := "", ""
 	for line := range strings.Lines(clitest.ReadFile(t, path)) {
 		line = killedJobs.ReplaceAllString(strings.TrimSpace(line), "kill -INT")
 		line = exportedOutput.ReplaceAllString(line, "$1")
@@ -416,11 +424,16 @@ func documentCommands(t *testing.T, path string) (commands []string) {
 		case isFence && block == "":
 			block = fence + " block"
 		case isFence:
-			block = ""
+			block, login = "", ""
 		case block == "sh block" && line != "":
-			commands = append(commands, scriptBackground.ReplaceAllString(line, ""))
+			commands = append(commands, login+scriptBackground.ReplaceAllString(line, ""))
 		case block != "" && isPrompted:
-			commands = append(commands, prompted)
+			commands = append(commands, login+prompted)
+		case block == "" && line != "":
+			login = ""
+			if machine := onMachine.FindStringSubmatch(line); machine != nil {
+				login = "ssh root@" + machine[1] + " "
+			}
 		}
 	}
 	return commands
@@ -434,6 +447,8 @@ var (
 		"$LDAP_URL", "ldaps://ldap.example.org", "$OPENID_URL", "https://login.example.org", "$SAML_URL", "https://federation.example.org/metadata.xml",
 		" --base-port $BASE_PORT", "", "$WORK", "$PWD", "$HTTP", "http://127.0.0.1:7402", "${:}", ":", "$LAST_GOOD_INDEX", "13",
 		"env TMPDIR=/tmp acquired", `sudo "$(command -v acquired)"`, // other users cannot enter a script's own TMPDIR
+		" --host $LOOPBACK", "", // the last --host applies
+		"$RENUMBER", "'s/10[.]0[.]0[.]/10.2.0./g'",
 		"kill -INT worker", "kill -INT", "edit -replace acquired=$CHECKOUT", "edit -replace acquired=$PWD")
 )
 

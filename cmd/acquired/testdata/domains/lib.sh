@@ -1,6 +1,6 @@
-# Shared by the scripts of the command "domains": see docs_domains_test.go. Their files are in centre/.
+# Shared by the scripts of the command "domains": see docs_domains_test.go. Their files are in scratch/.
 here=$(dirname "$0")
-mkdir -p centre
+mkdir -p scratch
 umask 077
 
 # field NAME prints a text field of the JSON on standard input.
@@ -35,8 +35,8 @@ has_mail() { curl -fsS "http://$MAILPIT/api/v1/messages" | grep -q "$1"; }
 use_every_domain() {
 	acquired user add "leaver$1"
 	acquired user erase "leaver$1" --yes
-	acquired identity vouch /user/ada --context-file "centre/ada-$1"
-	ada="acquired --context centre/ada-$1"
+	acquired identity vouch /user/ada --context-file "scratch/ada-$1"
+	ada="acquired --context scratch/ada-$1"
 	acquired cluster resume
 	acquired user-limit set jobs /user/ada --to $((1000 + $1))
 	acquired acl review /project/physics >/dev/null
@@ -48,11 +48,11 @@ use_every_domain() {
 	acquired request policy set --project-review-months 12
 	acquired project review change "/project/p$1" --waive
 	acquired claim place /resource/cores=1 --project /project/physics --id "vm-$1"
-	sh docs/examples/usage.sh centre/usage.jsonl
-	sed "s/\"e-/\"$1-/" centre/usage.jsonl | acquired usage submit -
+	sh docs/examples/usage.sh scratch/usage.jsonl
+	sed "s/\"e-/\"$1-/" scratch/usage.jsonl | acquired usage submit -
 
 	acquired drive store rotate-key
-	for drive in $(cat centre/drives); do
+	for drive in $(cat scratch/drives); do
 		$ada drive put docs/examples/plot.png "$drive/$1.png"
 	done
 	$ada job submit /queue/short --project /project/physics --time 1m --wait --in /drive/physics/data/first.png --out none -- test -s first.png

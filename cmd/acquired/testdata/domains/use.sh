@@ -1,6 +1,6 @@
-# Fills a new cluster in demo/, so that every domain is in use.
+# Fills the new cluster of $ACQUIRED_CONTEXT, so that every domain is in use.
 . "$(dirname "$0")/lib.sh"
-acquired acl load demo/universe.yaml
+acquired acl load "$(dirname "$ACQUIRED_CONTEXT")/universe.yaml"
 sh docs/examples/jobs.sh
 acquired acl clause /queue/short --op Submit --to /role/member
 acquired identity create /user/ada --role /role/member
@@ -17,20 +17,20 @@ acquired price put docs/examples/plans.yaml
 
 acquired drive store put vault --folder --encrypt
 acquired drive create /drive/physics/data
-echo /drive/physics/data >centre/drives
+echo /drive/physics/data >scratch/drives
 acquired drive put docs/examples/plot.png /drive/physics/data/first.png
-acquired drive link /drive/physics/data/first.png -o json | field id >centre/link.id
+acquired drive link /drive/physics/data/first.png -o json | field id >scratch/link.id
 if [ -n "${S3-}" ]; then
 	curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 --user "$(paste -sd: s3.key)" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -X PUT "$S3/drives"
 fi
 sh -eux "$here/renew.sh"
 if [ -n "${S3-}" ]; then
 	acquired drive create /drive/physics/archive --tier main
-	echo /drive/physics/archive >>centre/drives
+	echo /drive/physics/archive >>scratch/drives
 	acquired drive put docs/examples/plot.png /drive/physics/archive/first.png
 fi
 
 # The first round needs a job to run before the script has started its own worker.
-acquired worker run /queue/short --no-isolation --no-limits >centre/worker.log 2>&1 &
+acquired worker run /queue/short --no-isolation --no-limits >scratch/worker.log 2>&1 &
 trap 'kill $!; wait $!' EXIT
 use_every_domain 0
