@@ -406,6 +406,9 @@ var killedJobs = regexp.MustCompile(`^kill( %\d)+$`)
 // exportedOutput is a command whose output goes into a variable. A script runs it, and then "capture".
 var exportedOutput = regexp.MustCompile(`^export \w+=\$\(((?:acquired|ssh) .*)\)$`)
 
+// joinedHost is the address of a new node's machine. A script's nodes are all on loopback.
+var joinedHost = regexp.MustCompile(`(cluster join .*--host) 10\.[\d.]+`)
+
 // onMachine is how the line before a block says that its commands run on a node's machine.
 var onMachine = regexp.MustCompile("[Oo]n `(\\w+)`, as root")
 
@@ -418,6 +421,7 @@ func documentCommands(t *testing.T, path string) (commands []string) {
 	for line := range strings.Lines(clitest.ReadFile(t, path)) {
 		line = killedJobs.ReplaceAllString(strings.TrimSpace(line), "kill -INT")
 		line = exportedOutput.ReplaceAllString(line, "$1")
+		line = joinedHost.ReplaceAllString(line, "$1 $$LOOPBACK")
 		fence, isFence := strings.CutPrefix(line, "```")
 		prompted, isPrompted := strings.CutPrefix(line, "$ ")
 		switch {
@@ -447,7 +451,6 @@ var (
 		"$LDAP_URL", "ldaps://ldap.example.org", "$OPENID_URL", "https://login.example.org", "$SAML_URL", "https://federation.example.org/metadata.xml",
 		" --base-port $BASE_PORT", "", "$WORK", "$PWD", "$HTTP", "http://127.0.0.1:7402", "${:}", ":", "$LAST_GOOD_INDEX", "13",
 		"env TMPDIR=/tmp acquired", `sudo "$(command -v acquired)"`, // other users cannot enter a script's own TMPDIR
-		" --host $LOOPBACK", "", // the last --host applies
 		"$RENUMBER", "'s/10[.]0[.]0[.]/10.2.0./g'",
 		"kill -INT worker", "kill -INT", "edit -replace acquired=$CHECKOUT", "edit -replace acquired=$PWD")
 )
