@@ -1,6 +1,6 @@
 #!/bin/sh
 # Copies the documents into the directory $1, with the protos, the Python client and all else that
-# they link to. nfpm.yaml lists the same top-level names for the Debian package.
+# they link to. nfpm.yaml lists the same top-level names for the Debian package and the RPM.
 set -eu
 out=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../../.."

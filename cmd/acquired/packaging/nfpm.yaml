@@ -1,4 +1,4 @@
-# The Debian package of the folder that package.sh made.
+# The Debian package and the RPM of the folder that package.sh made.
 name: acquired
 arch: ${ARCH}
 version: ${VERSION}
@@ -10,7 +10,13 @@ description: |
   users, quotas, billing, jobs and storage for research computing
   acquired manages permissions, allocations and billing for research clouds and
   HPC centres. It is replicated with Raft, usually on three nodes.
-depends: [passwd]
+# postinst runs useradd.
+overrides:
+  deb:
+    depends: [passwd]
+rpm:
+  requires:
+    post: [shadow-utils]
 scripts:
   postinstall: packaging/postinst
   preremove: packaging/prerm
@@ -22,7 +28,10 @@ contents:
   - {src: man/acquired.1.gz, dst: /usr/share/man/man1/acquired.1.gz}
   - {src: completions/acquired.bash, dst: /usr/share/bash-completion/completions/acquired}
   - {src: completions/acquired.fish, dst: /usr/share/fish/vendor_completions.d/acquired.fish}
-  - {src: completions/_acquired, dst: /usr/share/zsh/vendor-completions/_acquired}
+  - {src: completions/_acquired, dst: /usr/share/zsh/vendor-completions/_acquired, packager: deb}
+  - {src: completions/_acquired, dst: /usr/share/zsh/site-functions/_acquired, packager: rpm}
+  # rpm removes only the directories that a package lists.
+  - {dst: /usr/share/doc/acquired, type: dir, packager: rpm}
   - {src: LICENSE, dst: /usr/share/doc/acquired/copyright}
   - {src: CHANGELOG.md, dst: /usr/share/doc/acquired/CHANGELOG.md}
   - {src: CONTRIBUTING.md, dst: /usr/share/doc/acquired/CONTRIBUTING.md}

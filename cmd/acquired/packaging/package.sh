@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes a .tar.gz and a Debian package of this checkout in the folder $1. GOARCH chooses the
-# processor, and MAINTAINER who the package says keeps it.
+# Builds a .tar.gz, a Debian package and an RPM of this checkout in the directory $1. GOARCH chooses the
+# processor, and MAINTAINER names the packages' maintainer. To save compiling, a test passes its program as $2.
 set -eu
 cd "$(dirname "$0")/../../.."
 mkdir -p "$1"
@@ -11,9 +11,14 @@ trap 'rm -rf "$work"' EXIT
 # Without C, the program runs on any distribution.
 export CGO_ENABLED=0
 build() { go build -buildvcs=true -trimpath -ldflags '-s -w' -o "$1" ./cmd/acquired; }
-GOOS=linux build "$work/acquired"
-# The program that prints the version and the completions runs on this machine.
-GOARCH='' build "$work/here"
+if [ $# = 2 ]; then
+	cp "$2" "$work/acquired"
+	cp "$2" "$work/here"
+else
+	GOOS=linux build "$work/acquired"
+	# The program that prints the version and the completions runs on this machine.
+	GOARCH='' build "$work/here"
+fi
 VERSION=$("$work/here" version | sed -n 's/^version  *v//p')
 ARCH=$(go env GOARCH)
 folder=acquired-$VERSION-linux-$ARCH
@@ -37,3 +42,4 @@ export VERSION ARCH MAINTAINER
 tar -C "$work" --owner=0 --group=0 -czf "$out/$folder.tar.gz" "$folder"
 cd "$work/$folder"
 "$nfpm" package --config packaging/nfpm.yaml --packager deb --target "$out"
+"$nfpm" package --config packaging/nfpm.yaml --packager rpm --target "$out"

@@ -8,11 +8,20 @@
       - acquired_names is not string
       - not acquired_raise_format | bool or acquired_backup_dir is abs
 
-- name: Require a package that has the commands of this role
+- name: Require the RPM on the control machine
+  ansible.builtin.assert:
+    quiet: true
+    that: acquired_package is file
+    fail_msg: "{{ acquired_package }} is not a file on the control machine. Check acquired_package."
+  when: acquired_is_rpm | bool
+
+# Every RPM has them.
+- name: Require a Debian package that has the commands of this role
   ansible.builtin.command: dpkg-deb --field {{ acquired_package | quote }} Version
   register: acquired_version
   changed_when: false
   failed_when: acquired_version.rc != 0 or acquired_version.stdout is version('0.7.0', '<')
+  when: not acquired_is_rpm | bool
   check_mode: false
   delegate_to: localhost
   vars:

@@ -1,13 +1,5 @@
-- name: Copy the package
-  ansible.builtin.copy:
-    src: "{{ acquired_package }}"
-    dest: /var/cache/acquired.deb
-    mode: "0644"
-
 - name: Install the package, which restarts nothing
-  ansible.builtin.apt:
-    deb: /var/cache/acquired.deb
-  when: not ansible_check_mode
+  ansible.builtin.import_tasks: package.yaml
 
 - name: Create the node's directory
   ansible.builtin.file:

@@ -1,5 +1,7 @@
 acquired_source_dir: "{{ acquired_cluster_dir }}/{{ acquired_node }}"
 acquired_node_dir: /var/lib/acquired/{{ acquired_node }}
+acquired_is_rpm: "{{ acquired_package is search('[.]rpm$') }}"
+acquired_package_copy: /var/cache/acquired.{{ 'rpm' if acquired_is_rpm | bool else 'deb' }}
 acquired_unit: acquired@{{ acquired_node }}
 acquired_drop_in: /etc/systemd/system/{{ acquired_unit }}.service.d/ansible.conf
 acquired_needs_drop_in: "{{ acquired_files_folder != '' or acquired_disk_key != '' }}"
