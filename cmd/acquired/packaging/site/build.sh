@@ -14,7 +14,9 @@ trap 'rm -rf "$work"' EXIT
 
 mkdir "$work/source"
 sh "$here/../documents.sh" "$work/source"
-cp -R "$here/mkdocs.yml" "$here/pages.py" "$here/verify.py" "$here/theme" "$work"
+cp -R "$here/." "$work"
+version=$(sed -n 's/^const latest = "v\(.*\)"$/\1/p' "$here/../../../../server/shared/release/release.go")
+export SITE_NAME="acquired ${version:?is missing from release.go}"
 mkdocs build --strict --config-file "$work/mkdocs.yml" --site-dir "$out" 2>"$work/log" || {
 	cat "$work/log" >&2
 	exit 1

@@ -1,11 +1,25 @@
 # build.sh puts the documents into source/. pages.py derives the navigation from docs/README.md.
-site_name: acquired
+site_name: !ENV SITE_NAME
 docs_dir: source
 use_directory_urls: false
-# The themes that come with MkDocs load files from other hosts, or scripts that Debian leaves out.
 theme:
-  name: null
+  name: material
   custom_dir: theme
-  include_search_page: true
-  search_index_only: false
-hooks: [pages.py, verify.py]
+  # The theme's fonts would come from another host.
+  font: false
+  features: [navigation.top]
+  palette:
+    - {media: "(prefers-color-scheme: light)", scheme: default, primary: indigo}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate, primary: indigo}
+extra:
+  generator: false
+extra_css: [site.css]
+extra_javascript: [site.js]
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc: {permalink: true}
+plugins:
+  - search:
+      separator: '[\s\-.,:;/=|(){}\[\]]+'
+hooks: [pages.py, search.py, verify.py]

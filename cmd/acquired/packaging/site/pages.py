@@ -13,6 +13,7 @@ INDEX = "docs/README.md"
 RENAMED = {INDEX: "index.html", "README.md": "about.html"}
 
 RELATIVE_LINK = re.compile(r"\[([^\[\]]+)\]\(([^)#:\s]+)\)")
+LIST_MARKER = re.compile(r"- |\d+\. ")
 TABLE_CELL = re.compile(r"<td>.*?</td>")
 
 
@@ -32,6 +33,23 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
         file.url = name
         file.abs_dest_path = os.path.join(config.site_dir, name)
     return files
+
+
+def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Files) -> str:
+    """Indents the content of list items by four spaces, without which Python-Markdown ends the list."""
+    lines = []
+    padding = ""
+    in_code = False
+    for line in markdown.split("\n"):
+        if line.startswith("```"):
+            in_code = not in_code
+        if line.startswith(" "):
+            line = padding + line
+        elif line:
+            marker = None if in_code else LIST_MARKER.match(line)
+            padding = " " * (4 - len(marker[0])) if marker else ""
+        lines.append(line)
+    return "\n".join(lines)
 
 
 def on_page_content(html: str, page: Page, config: MkDocsConfig, files: Files) -> str:
