@@ -22,6 +22,7 @@ import (
 // agents is acquired on separate hosts, or on loopback. An operator calls it with plain gRPC.
 type agents struct {
 	*harness.Processes
+	addresses []string
 	conns     testbed.Conns
 	transfers atomic.Int64
 }
@@ -43,6 +44,16 @@ func startAgents(program string) func(context.Context, settings) (peer, error) {
 }
 
 func (a *agents) begin(ctx context.Context, s settings, program string) error {
+	if err := a.startCluster(ctx, s, program); err != nil {
+		return err
+	}
+	return a.openAccounts(ctx)
+}
+
+func (a *agents) contextFile() string { return filepath.Join(a.Folder, "cluster", "operator.context") }
+
+// startCluster returns once all nodes serve.
+func (a *agents) startCluster(ctx context.Context, s settings, program string) error {
 	hosts := []string{s.ip(0), s.ip(1), s.ip(2)}
 	placement := []string{"--host", strings.Join(hosts, ",")}
 	ports := []int{7400, 7400, 7400}
@@ -53,22 +64,18 @@ func (a *agents) begin(ctx context.Context, s settings, program string) error {
 	if err := a.Run(ctx, program, append([]string{"cluster", "init", "cluster"}, placement...)...); err != nil {
 		return err
 	}
-	var addresses []string
 	for i, id := range nodeIDs {
 		if err := s.startNode(ctx, a.Processes, i, program, "agent", "--config", filepath.Join("cluster", id, "agent.yaml")); err != nil {
 			return err
 		}
-		addresses = append(addresses, fmt.Sprintf("%s:%d", hosts[i], ports[i]))
+		a.addresses = append(a.addresses, fmt.Sprintf("%s:%d", hosts[i], ports[i]))
 	}
 	var err error
-	a.conns, err = testbed.Dial(filepath.Join(a.Folder, "cluster", "operator.context"), slices.Repeat(addresses, etcdClients), true)
+	a.conns, err = testbed.Dial(a.contextFile(), slices.Repeat(a.addresses, etcdClients), true)
 	if err != nil {
 		return err
 	}
-	if err := harness.Await(ctx, a.verify); err != nil {
-		return err
-	}
-	return a.openAccounts(ctx)
+	return harness.Await(ctx, a.verify)
 }
 
 func (a *agents) openAccounts(ctx context.Context) error {

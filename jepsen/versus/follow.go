@@ -39,20 +39,33 @@ var followerPlaces = []string{"the leader", "another node"}
 // delays are the times at which the follower had each write, and at which the writer had its response.
 type delays struct{ follower, writer []time.Duration }
 
-// compareFollowers measures the peers in turn, each round on new clusters, and prints the table.
+// compareFollowers measures the peers in turn, each round on new clusters, and prints the tables.
 func compareFollowers(ctx context.Context, s settings, w io.Writer) error {
-	contenders := []contender{{name: "acquired", start: startAgents(s.acquired)}, etcdPut}
+	builds := s.builds(startAgents)
+	contenders := slices.Clone(builds)
+	if s.etcd != "" {
+		contenders = append(contenders, etcdPut)
+	}
 	measured := make([][]delays, len(contenders))
 	for at := range measured {
 		measured[at] = make([]delays, len(followerPlaces))
 	}
-	for range s.rounds {
-		for at, c := range contenders {
-			if err := measureFollowers(ctx, s, c, measured[at]); err != nil {
-				return fmt.Errorf("%s: %w", c.name, err)
+	costs := make([]writeCosts, len(contenders))
+	for round := range s.rounds {
+		for _, at := range turns(round, len(contenders)) {
+			if err := measureFollowers(ctx, s, contenders[at], measured[at], &costs[at]); err != nil {
+				return fmt.Errorf("%s: %w", contenders[at].name, err)
 			}
 		}
 	}
+	if err := showDelays(w, contenders, measured); err != nil {
+		return err
+	}
+	return showWriteCosts(w, builds, costs)
+}
+
+// showDelays prints the delays, which are by contender and place.
+func showDelays(w io.Writer, contenders []contender, measured [][]delays) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(table, "follower at\tstore\twrites\tresponse\tfollower\tp99\tafter the response\tp99\t")
 	for place, name := range followerPlaces {
@@ -62,8 +75,10 @@ func compareFollowers(ctx context.Context, s settings, w io.Writer) error {
 			for i := range d.follower {
 				gaps = append(gaps, d.follower[i]-d.writer[i])
 			}
-			fmt.Fprintf(table, "%s\t%s\t%d\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t\n", name, c.name, len(gaps),
-				percentile(d.writer, 50), percentile(d.follower, 50), percentile(d.follower, 99), percentile(gaps, 50), percentile(gaps, 99))
+			median := percentile(d.follower, 50)
+			ratio := percentile(measured[0][place].follower, 50) / median
+			fmt.Fprintf(table, "%s\t%s\t%d\t%.2f\t%.2f (%.2f)\t%.2f\t%.2f\t%.2f\t\n", name, c.name, len(gaps),
+				percentile(d.writer, 50), median, ratio, percentile(d.follower, 99), percentile(gaps, 50), percentile(gaps, 99))
 		}
 	}
 	fmt.Fprintln(table, "Medians in milliseconds, from sending a write to its response and to its arrival at the follower.")
@@ -77,8 +92,8 @@ func percentile(all []time.Duration, p int) float64 {
 	return sorted[len(sorted)*p/100].Seconds() * 1000
 }
 
-// measureFollowers starts a cluster, and adds one round to the delays of each place.
-func measureFollowers(ctx context.Context, s settings, c contender, byPlace []delays) (err error) {
+// measureFollowers starts a cluster, and adds one round to the delays of each place. For acquired, it also adds one to the costs.
+func measureFollowers(ctx context.Context, s settings, c contender, byPlace []delays, costs *writeCosts) (err error) {
 	started, err := c.start(ctx, s)
 	if err != nil {
 		return err
@@ -88,6 +103,9 @@ func measureFollowers(ctx context.Context, s settings, c contender, byPlace []de
 		if err := byPlace[place].measure(ctx, started.(followedPeer), place, s.duration); err != nil {
 			return fmt.Errorf("follower at %s: %w", followerPlaces[place], err)
 		}
+	}
+	if build, ok := started.(*agents); ok {
+		return costs.measure(ctx, build, s.duration)
 	}
 	return nil
 }

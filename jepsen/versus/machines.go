@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -36,17 +37,62 @@ var (
 	slowLeaderRow = row{work: "write, slow leader", callers: 16}
 )
 
-// machineRows returns the selected rows: each load with calls to the leader, and to all nodes.
-func (s settings) machineRows() (rows []row) {
-	for _, r := range machineLoads {
-		for _, r.atLeader = range []bool{true, false} {
-			name := fmt.Sprintf("%s/%d/%s", r.work, r.callers, r.nodesCalled())
-			if s.only == nil || s.only.MatchString(name) {
-				rows = append(rows, r)
-			}
+// name is what -rows and -skip match.
+func (r row) name() string { return fmt.Sprintf("%s/%d/%s", r.work, r.callers, r.nodesCalled()) }
+
+// selected returns the rows that -rows and -skip leave.
+func (s settings) selected(all ...row) (rows []row) {
+	for _, r := range all {
+		isWanted := s.only == nil || s.only.MatchString(r.name())
+		isSkipped := s.skip != nil && s.skip.MatchString(r.name())
+		if isWanted && !isSkipped {
+			rows = append(rows, r)
 		}
 	}
 	return rows
+}
+
+// A comparison is one table: rows that are measured on the same clusters.
+type comparison struct {
+	contenders []contender
+	rows       []row
+}
+
+// builds returns a contender for each build of acquired.
+func (s settings) builds(start func(program string) func(context.Context, settings) (peer, error)) []contender {
+	all := []contender{{name: "acquired", start: start(s.acquired)}}
+	for i, program := range s.previous {
+		all = append(all, contender{name: fmt.Sprint("previous ", i+1), start: start(program)})
+	}
+	return all
+}
+
+// writesAndReads has each load with calls to the leader, and to all nodes.
+func (s settings) writesAndReads() comparison {
+	c := comparison{contenders: s.builds(startAgents)}
+	if s.etcd != "" {
+		c.contenders = append(c.contenders, etcdPut, etcdSame)
+	}
+	if s.postgres != "" {
+		c.contenders = append(c.contenders, postgreSQL)
+	}
+	for _, r := range machineLoads {
+		for _, r.atLeader = range []bool{true, false} {
+			c.rows = append(c.rows, s.selected(r)...)
+		}
+	}
+	if s.slowFor > 0 {
+		c.rows = append(c.rows, s.selected(slowLeaderRow)...)
+	}
+	return c
+}
+
+func (s settings) sales() comparison {
+	c := comparison{contenders: s.builds(startAgentsShop), rows: s.selected(saleLoads...)}
+	if s.postgres != "" {
+		c.contenders = append(c.contenders, contender{name: postgreSQL.name, start: startPostgresShop})
+	}
+	return c
 }
 
 var errNoLeader = errors.New("the cluster has no leader")
@@ -57,9 +103,14 @@ type leaderFinder interface {
 	leader(ctx context.Context) (int, error)
 }
 
-// compareOnMachines measures each contender under the conditions, and prints the table. The process
+// compareOnMachines measures each contender under the conditions, and prints the tables. The process
 // must have namespaces of its own.
 func compareOnMachines(ctx context.Context, s settings, w io.Writer) error {
+	comparisons := []comparison{s.writesAndReads(), s.sales()}
+	comparisons = slices.DeleteFunc(comparisons, func(c comparison) bool { return len(c.rows) == 0 })
+	if len(comparisons) == 0 {
+		return errors.New("-rows and -skip leave no row to measure")
+	}
 	// Threads that sleep for a packet or a sync must not keep the callers from running.
 	runtime.GOMAXPROCS(runtime.NumCPU() + 16)
 	network, err := testbed.NewNetwork(0, s.roundTrip/2)
@@ -73,33 +124,52 @@ func compareOnMachines(ctx context.Context, s settings, w io.Writer) error {
 		}
 		s.hosts = append(s.hosts, host)
 	}
-	contenders := []contender{{name: "acquired", start: startAgents(s.acquired)}}
-	for i, program := range s.previous {
-		contenders = append(contenders, contender{name: fmt.Sprint("previous ", i+1), start: startAgents(program)})
+	for _, c := range comparisons {
+		if err := c.run(ctx, s, w); err != nil {
+			return err
+		}
 	}
-	if s.etcd != "" {
-		contenders = append(contenders, etcdPut, etcdSame)
-	}
-	if s.postgres != "" {
-		contenders = append(contenders, postgreSQL)
-	}
-	rates := make([]map[row][]float64, len(contenders))
+	return nil
+}
+
+// run measures the contenders in turn, and prints the table.
+func (c comparison) run(ctx context.Context, s settings, w io.Writer) error {
+	rates := make([]map[row][]float64, len(c.contenders))
 	for at := range rates {
 		rates[at] = make(map[row][]float64)
 	}
 	for round := range s.rounds {
-		for at, c := range contenders {
-			slowsLeader := round == s.rounds-1 && s.slowFor > 0 && c.name != etcdSame.name
-			if err := measureOnMachines(ctx, s, c, slowsLeader, rates[at]); err != nil {
-				return fmt.Errorf("%s: %w", c.name, err)
+		for _, at := range turns(round, len(c.contenders)) {
+			next := c.contenders[at]
+			rows := slices.Clone(c.rows)
+			if round < s.rounds-1 || next.name == etcdSame.name {
+				rows = slices.DeleteFunc(rows, func(r row) bool { return r == slowLeaderRow })
+			}
+			if err := measureOnMachines(ctx, s, next, rows, rates[at]); err != nil {
+				return fmt.Errorf("%s: %w", next.name, err)
 			}
 		}
 	}
-	return showMachines(w, append(s.machineRows(), slowLeaderRow), contenders, rates)
+	return showMachines(w, c.rows, c.contenders, rates)
+}
+
+// turns returns the order of the contenders in a round. Every other round is reversed, because the speed of a machine drifts.
+func turns(round, contenders int) []int {
+	order := make([]int, contenders)
+	for i := range order {
+		order[i] = i
+	}
+	if round%2 == 1 {
+		slices.Reverse(order)
+	}
+	return order
 }
 
 // measureOnMachines starts a cluster, and adds one round of measurements to rates.
-func measureOnMachines(ctx context.Context, s settings, c contender, slowsLeader bool, rates map[row][]float64) (err error) {
+func measureOnMachines(ctx context.Context, s settings, c contender, rows []row, rates map[row][]float64) (err error) {
+	if len(rows) == 0 {
+		return nil
+	}
 	s.delaySyncs(0)
 	p, err := c.start(ctx, s)
 	if err != nil {
@@ -111,7 +181,10 @@ func measureOnMachines(ctx context.Context, s settings, c contender, slowsLeader
 	}()
 	s.delaySyncs(s.sync)
 	finder, electsLeader := p.(leaderFinder)
-	for _, r := range s.machineRows() {
+	for _, r := range rows {
+		if r == slowLeaderRow {
+			continue // it comes last
+		}
 		if !electsLeader && !r.atLeader {
 			continue // only PostgreSQL's primary can be called
 		}
@@ -121,7 +194,7 @@ func measureOnMachines(ctx context.Context, s settings, c contender, slowsLeader
 		}
 		rates[r] = append(rates[r], rate)
 	}
-	if !slowsLeader || !electsLeader {
+	if !slices.Contains(rows, slowLeaderRow) || !electsLeader {
 		return nil
 	}
 	leader, err := finder.leader(ctx)
@@ -189,6 +262,8 @@ func showMachines(w io.Writer, rows []row, contenders []contender, rates []map[r
 		}
 	}
 	fmt.Fprintln(table, "\nIn parentheses: acquired, as a multiple of that figure.")
-	fmt.Fprintf(table, "For %q, a figure is one second divided by the mean latency.\n", writeAtRandom)
+	if slices.ContainsFunc(rows, func(r row) bool { return r.work == writeAtRandom }) {
+		fmt.Fprintf(table, "For %q, a figure is one second divided by the mean latency.\n", writeAtRandom)
+	}
 	return table.Flush()
 }

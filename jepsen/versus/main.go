@@ -4,7 +4,7 @@
 // Both call as an ordinary principal. Plain gRPC and etcd are measured with calls to all nodes in turn,
 // and with calls to the leader alone.
 //
-// With -machines, each node has its own network namespace, and syncs and packets are delayed.
+// With -machines, each node has its own network namespace, and syncs and packets are delayed. It also measures sales.
 // With -follow, it measures how soon a follower of a balance gets a write, beside a watch in etcd.
 // With -neighbours, it measures one member's calls beside the heavy loops of another.
 package main
@@ -48,6 +48,8 @@ type settings struct {
 	previous []string
 	// only selects rows by name. If it is nil, all are measured.
 	only *regexp.Regexp
+	// skip, if set, leaves out rows by name.
+	skip *regexp.Regexp
 	// hosts is nil on loopback.
 	hosts []*testbed.Host
 }
@@ -105,7 +107,7 @@ func main() {
 	}
 	s := settings{callers: defaultCallers}
 	flag.StringVar(&s.acquired, "acquired", "acquired", "the program of acquired")
-	flag.StringVar(&s.etcd, "etcd", "etcd", "the program of etcd; with -machines or -neighbours, empty leaves it out")
+	flag.StringVar(&s.etcd, "etcd", "etcd", "the program of etcd; with -machines, -follow or -neighbours, empty leaves it out")
 	flag.StringVar(&s.postgres, "postgres", "/usr/lib/postgresql/15/bin", "the folder with the programs of PostgreSQL, or empty to leave it out")
 	flag.IntVar(&s.rounds, "rounds", 3, "how often to measure each")
 	flag.DurationVar(&s.duration, "duration", 0, "how long to begin calls (default 10s, or 4s with -neighbours)")
@@ -122,12 +124,16 @@ func main() {
 	flag.DurationVar(&s.sync, "sync", 4*time.Millisecond, "with -machines: time added to each sync")
 	flag.DurationVar(&s.roundTrip, "round-trip", time.Millisecond, "with -machines: time added to a round trip between nodes")
 	flag.DurationVar(&s.slowFor, "slow-for", time.Minute, "with -machines: how long the leader's disk is slow before the last row; 0 skips that row")
-	flag.Func("previous", "with -machines: another build of acquired to compare with; may be repeated", func(program string) error {
+	flag.Func("previous", "with -machines or -follow: another build of acquired to compare with; may be repeated", func(program string) error {
 		s.previous = append(s.previous, program)
 		return nil
 	})
 	flag.Func("rows", "with -machines or -neighbours: measure only the rows whose name, such as \"write/16/leader\" or \"1000 unread watches\", matches this pattern", func(pattern string) (err error) {
 		s.only, err = regexp.Compile(pattern)
+		return err
+	})
+	flag.Func("skip", "with -machines: leave out the rows whose name matches this pattern, such as \"sale\"", func(pattern string) (err error) {
+		s.skip, err = regexp.Compile(pattern)
 		return err
 	})
 	flag.Parse()
@@ -150,6 +156,10 @@ func run(s settings) (status int, err error) {
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer cancel()
 	switch {
+	case s.skip != nil && !s.machines:
+		return 0, errors.New("-skip requires -machines")
+	case len(s.previous) > 0 && !s.machines && !s.follow:
+		return 0, errors.New("-previous requires -machines or -follow")
 	case s.neighbours && (s.follow || s.machines || s.to != "" || !slices.Equal(s.callers, defaultCallers)):
 		return 0, errors.New("-follow, -machines, -to and -callers cannot be combined with -neighbours")
 	case s.neighbours:

@@ -21,27 +21,37 @@ import (
 // acquired is three nodes, which are called as an ordinary workload.
 type acquired struct {
 	pool
+	name string
 	// operatorContext is the context file with which the world is loaded.
 	operatorContext string
 }
 
-func (*acquired) String() string { return "acquired" }
+func (a *acquired) String() string { return a.name }
 
-func startAcquired(ctx context.Context, s settings, servers *harness.Processes, w *world) (*acquired, error) {
-	if err := servers.Run(ctx, s.acquired, "cluster", "init", "cluster", "--host", "127.0.0.1", "--base-port", strconv.Itoa(s.basePort)); err != nil {
+// A build is a program of acquired. Its name is also the folder of its cluster.
+type build struct {
+	name, program string
+	basePort      int
+}
+
+// portsPerBuild separates the ports of two builds.
+const portsPerBuild = 30
+
+func startAcquired(ctx context.Context, b build, servers *harness.Processes, w *world) (*acquired, error) {
+	if err := servers.Run(ctx, b.program, "cluster", "init", b.name, "--host", "127.0.0.1", "--base-port", strconv.Itoa(b.basePort)); err != nil {
 		return nil, err
 	}
 	for _, node := range []string{"node1", "node2", "node3"} {
-		if err := servers.Start(ctx, s.acquired, "agent", "--config", filepath.Join("cluster", node, "agent.yaml")); err != nil {
+		if err := servers.Start(ctx, b.program, "agent", "--config", filepath.Join(b.name, node, "agent.yaml")); err != nil {
 			return nil, err
 		}
 	}
-	a := &acquired{operatorContext: filepath.Join(servers.Folder, "cluster", "operator.context")}
+	a := &acquired{name: b.name, operatorContext: filepath.Join(servers.Folder, b.name, "operator.context")}
 	if err := a.load(ctx, treeOf(w)); err != nil {
 		return nil, err
 	}
-	contextFile := filepath.Join(servers.Folder, "service.context")
-	if err := servers.Run(ctx, s.acquired, "identity", "certificate", service, "--files", "cluster", "--context-file", contextFile); err != nil {
+	contextFile := filepath.Join(servers.Folder, b.name+".context")
+	if err := servers.Run(ctx, b.program, "identity", "certificate", service, "--files", b.name, "--context-file", contextFile); err != nil {
 		return nil, err
 	}
 	if err := a.connect(contextFile); err != nil {

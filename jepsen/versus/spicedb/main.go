@@ -24,23 +24,26 @@ import (
 // settings are the flags.
 type settings struct {
 	acquired, spicedb, postgres string
-	scale                       float64
-	rounds                      int
-	duration                    time.Duration
-	basePort                    int
-	system                      string
-	rows, skip                  *regexp.Regexp
+	// previous is another build of acquired, or empty.
+	previous   string
+	scale      float64
+	rounds     int
+	duration   time.Duration
+	basePort   int
+	system     string
+	rows, skip *regexp.Regexp
 }
 
 func main() {
 	var s settings
 	flag.StringVar(&s.acquired, "acquired", "acquired", "the acquired binary")
+	flag.StringVar(&s.previous, "previous", "", "another build of acquired to compare with")
 	flag.StringVar(&s.spicedb, "spicedb", "spicedb", "the SpiceDB binary")
 	flag.StringVar(&s.postgres, "postgres", "/usr/lib/postgresql/15/bin", "the folder with PostgreSQL's binaries")
 	flag.Float64Var(&s.scale, "scale", 1, "multiplies the 3,000 users, 400 groups, 100,000 files and 100,000 grants")
 	flag.IntVar(&s.rounds, "rounds", 3, "how often to measure each figure")
 	flag.DurationVar(&s.duration, "duration", 20*time.Second, "the length of each measurement")
-	flag.IntVar(&s.basePort, "base-port", 7600, "the first of 30 ports on loopback")
+	flag.IntVar(&s.basePort, "base-port", 7600, "the first of 60 ports on loopback")
 	flag.StringVar(&s.system, "system", "both", "what to measure: acquired, spicedb or both")
 	flag.Func("rows", "measure only the rows whose title matches this `regexp`, such as grants", func(text string) (err error) {
 		s.rows, err = regexp.Compile(text)
@@ -69,6 +72,14 @@ func (s *settings) resolve() error {
 	}
 	if len(s.selected(roleRows))+len(s.selected(grantRows)) == 0 {
 		return errors.New("-rows and -skip leave no row to measure")
+	}
+	if s.previous != "" {
+		if s.system == "spicedb" {
+			return errors.New("-previous cannot be combined with -system spicedb")
+		}
+		if err := findProgram(&s.previous); err != nil {
+			return err
+		}
 	}
 	switch s.system {
 	case "acquired":
@@ -136,12 +147,20 @@ func run(s settings) (err error) {
 	log.Printf("loading %s", w)
 	var sides []side
 	if s.system != "spicedb" {
-		ours, err := startAcquired(ctx, s, servers, w)
+		ours, err := startAcquired(ctx, build{"acquired", s.acquired, s.basePort}, servers, w)
 		if err != nil {
 			return servers.Explain("start acquired", err)
 		}
 		defer ours.close()
 		sides = append(sides, ours)
+	}
+	if s.previous != "" {
+		previous, err := startAcquired(ctx, build{"previous", s.previous, s.basePort + portsPerBuild}, servers, w)
+		if err != nil {
+			return servers.Explain("start the previous build", err)
+		}
+		defer previous.close()
+		sides = append(sides, previous)
 	}
 	if s.system != "acquired" {
 		store, err := startPostgres(ctx, s, database)

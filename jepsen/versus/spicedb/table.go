@@ -38,8 +38,8 @@ func (t *table) headings() []string {
 	for _, s := range t.sides {
 		headings = append(headings, s.String())
 	}
-	if len(t.sides) == 2 {
-		headings = append(headings, "ratio")
+	for _, s := range t.sides[1:] {
+		headings = append(headings, "ratio to "+s.String())
 	}
 	if t.showsWrites {
 		for _, s := range t.sides {
@@ -53,8 +53,8 @@ func (t *table) figures(bySide []result) (figures []string) {
 	for _, r := range bySide {
 		figures = append(figures, fmt.Sprintf("%.0f", harness.Median(r.calls)))
 	}
-	if len(bySide) == 2 {
-		figures = append(figures, fmt.Sprintf("%.1f×", harness.Median(bySide[0].calls)/harness.Median(bySide[1].calls)))
+	for _, r := range bySide[1:] {
+		figures = append(figures, fmt.Sprintf("%.2f×", harness.Median(bySide[0].calls)/harness.Median(r.calls)))
 	}
 	if t.showsWrites {
 		for _, r := range bySide {
