@@ -103,10 +103,12 @@ func (c *commandLine) do(s *site, r *row) (answer, error) {
 	for line := range strings.SplitSeq(s.expand(r.commands), " && ") {
 		cmd := s.command("member", line)
 		printed, err := testutil.Try(cmd)
+		if cmd.ProcessState != nil {
+			c.used += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+		}
 		if err != nil {
 			return nil, err
 		}
-		c.used += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 		output = printed
 	}
 	return output, nil

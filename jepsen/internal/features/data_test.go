@@ -91,6 +91,9 @@ func (s *site) fill(t *testing.T, asMember *client.Client) {
 	s.fillUsage(t, asMember)
 	s.fillJobs(t, asMember)
 	s.fillDrive(t, asMember)
+	if s.format >= workshopFormat {
+		s.fillWorkshop(t, asMember)
+	}
 }
 
 func numbered(prefix string, n int) string { return fmt.Sprintf("%s%06d", prefix, n) }

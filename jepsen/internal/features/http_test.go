@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
@@ -64,6 +65,10 @@ func (c restConn) Invoke(ctx context.Context, method string, request, response a
 	}
 	post.Header.Set("Authorization", "Bearer "+c.credential)
 	post.Header.Set("Content-Type", "application/json")
+	headers, _ := metadata.FromOutgoingContext(ctx)
+	for _, value := range headers.Get(preconditionHeader) {
+		post.Header.Add(preconditionHeader, value)
+	}
 	body, err = fetch(http.DefaultClient, post)
 	if err != nil {
 		return err

@@ -47,6 +47,18 @@ type cost struct{ nodes, client time.Duration }
 
 func (c cost) total() time.Duration { return c.nodes + c.client }
 
+// do does the operation once. If it must be refused, the refusal is its answer.
+func (c cell) do(s *site) (answer, error) {
+	got, err := s.drivers[c.column.name].do(s, c.row)
+	if !c.row.isRefused {
+		return got, err
+	}
+	if err == nil {
+		return nil, fmt.Errorf("got %.500s, want a refusal", fmt.Sprint(got))
+	}
+	return err.Error(), nil
+}
+
 // run repeats the operation, and returns the mean cost. It checks the results once the clocks have stopped.
 func (c cell) run(s *site, repeats int) (cost, error) {
 	countBefore, err := c.row.count(s)
@@ -57,7 +69,7 @@ func (c cell) run(s *site, repeats int) (cost, error) {
 	answers := make([]answer, repeats)
 	before := cost{s.nodesCPU(), through.cpuTime()}
 	for i := range answers {
-		answers[i], err = through.do(s, c.row)
+		answers[i], err = c.do(s)
 		if err != nil {
 			return cost{}, err
 		}
@@ -91,8 +103,12 @@ func (c cell) warmUp(s *site) (repeats int, err error) {
 	return min(1+int(roundTime/max(warm.total(), 1)), maxRepeats), err
 }
 
-// measure adds a cell's median cost at each site to the table.
-func (results table) measure(t *testing.T, c cell, sites []*site) {
+// measure adds a cell's median cost at each site that has the feature to the table.
+func (results table) measure(t *testing.T, c cell, all []*site) {
+	sites := slices.DeleteFunc(slices.Clone(all), func(s *site) bool { return s.format < c.row.format })
+	if len(sites) == 0 {
+		return
+	}
 	repeats := make(map[*site]int)
 	for _, s := range sites {
 		n, err := c.warmUp(s)
@@ -129,7 +145,7 @@ func (results table) measure(t *testing.T, c cell, sites []*site) {
 func (c cell) profile(t *testing.T, s *site) {
 	save := cluster.StartProfile(t, s.operator, *profilesFlag, c.String())
 	for began := time.Now(); time.Since(began) < cluster.ProfileTime; {
-		_, err := s.drivers[c.column.name].do(s, c.row)
+		_, err := c.do(s)
 		testutil.NoError(t, err)
 		time.Sleep(c.row.interval)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
@@ -44,9 +45,10 @@ func (p *python) do(s *site, r *row) (answer, error) { return r.api(&caller{s, p
 
 func (p *python) cpuTime() time.Duration { return p.used }
 
-// call runs a method of the Python client, such as "ledger.balance", with keyword arguments.
-func (p *python) call(method string, arguments json.RawMessage) (result json.RawMessage, err error) {
-	err = p.requests.Encode(map[string]any{"method": method, "arguments": arguments})
+// call runs a method of the Python client, such as "ledger.balance", with keyword arguments. A precondition is a value
+// of its header.
+func (p *python) call(method string, arguments json.RawMessage, preconditions ...string) (result json.RawMessage, err error) {
+	err = p.requests.Encode(map[string]any{"method": method, "arguments": arguments, "preconditions": preconditions})
 	if err != nil {
 		return nil, err
 	}
@@ -59,21 +61,22 @@ func (p *python) call(method string, arguments json.RawMessage) (result json.Raw
 	if err != nil {
 		return nil, err
 	}
+	p.used += reply.Nanoseconds
 	if reply.Fault != "" {
 		return nil, errors.New(reply.Fault)
 	}
-	p.used += reply.Nanoseconds
 	return reply.Result, nil
 }
 
 // Invoke implements grpc.ClientConnInterface.
-func (p *python) Invoke(_ context.Context, method string, request, response any, _ ...grpc.CallOption) error {
+func (p *python) Invoke(ctx context.Context, method string, request, response any, _ ...grpc.CallOption) error {
 	arguments, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(request.(proto.Message))
 	if err != nil {
 		return err
 	}
 	described, _ := api.Find(method)
-	result, err := p.call(described.Command, arguments)
+	headers, _ := metadata.FromOutgoingContext(ctx)
+	result, err := p.call(described.Command, arguments, headers.Get(preconditionHeader)...)
 	if err != nil {
 		return err
 	}

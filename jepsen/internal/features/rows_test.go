@@ -25,6 +25,10 @@ type row struct {
 	want string
 	// counter, if set, returns a number that each operation must raise by one.
 	counter func(*site) (int, error)
+	// isRefused means that the operation must fail, with want in its error.
+	isRefused bool
+	// format is the first that has the feature, or 0. Earlier builds leave the row out.
+	format uint32
 	// interval is the mean time between operations that a node's rate limit allows.
 	interval time.Duration
 }
@@ -115,6 +119,26 @@ var rows = []*row{
 	{name: "list a whole folder", want: "file000199", webDAV: "PROPFIND " + folder + "/"},
 	{name: "download", want: content, commands: "drive get " + document + " -", webDAV: "GET " + document, api: (*caller).download},
 
+	{name: "recent changes", format: 11, want: "a000019", commands: "changes --kind journal --cursor BEFORE_TRANSFERS -o json", api: (*caller).recentChanges},
+	{name: "changes of an account", format: 11, want: "a000007", commands: "changes --kind journal -o json --under " + account(7), api: (*caller).changesOfAccount},
+	{name: "export settings", format: 11, want: grant, commands: "export " + workshop,
+		api: call(pb.Config_Export_FullMethodName, &pb.ExportConfigRequest{Under: []string{workshop}})},
+	{name: "check settings", format: 11, commands: "apply --check DIR/settings.yaml", api: (*caller).checkSettings},
+	{name: "list payers", format: 11, want: "mia/grant", commands: "budget list workshop", page: "/projects/workshop",
+		api: call(pb.Project_Payers_FullMethodName, &pb.PayersRequest{Project: workshop})},
+	{name: "price with tiers", format: 11, want: "777", commands: "price show " + tiered, page: "/claims/render",
+		api: call(pb.Usage_Plans_FullMethodName, &pb.PlansRequest{Resource: tiered})},
+	{name: "report with tiers", format: 11, want: "discount", commands: "usage report workshop --by resource",
+		api: call(pb.Usage_Report_FullMethodName, &pb.UsageReportRequest{Project: workshop, By: []string{"resource"}})},
+	{name: "statement with tiers", format: 11, want: "render", commands: "usage statement workshop", page: "/statements/workshop",
+		api: call(pb.Usage_Statement_FullMethodName, &pb.UsageStatementRequest{Project: workshop})},
+	{name: "Slurm's rates", format: 11, want: "a100", commands: "price list " + slurm, page: "/claims/hpc",
+		api: call(pb.Usage_Plans_FullMethodName, &pb.PlansRequest{Resource: slurm, Name: "basic", WithSlurm: true})},
+	{name: "show a review", format: 11, want: "u000019", commands: "project review show lab", page: "/do/review-project?project=" + lab,
+		api: call(pb.Project_ListReviews_FullMethodName, &pb.ListProjectReviewsRequest{Project: lab})},
+	{name: "list reviews", format: 11, want: "workshop", commands: "project review list", page: "/project-reviews?all",
+		api: call(pb.Project_ListReviews_FullMethodName, &pb.ListProjectReviewsRequest{Limit: pageSize})},
+
 	{name: "upload", counter: filesInInbox, commands: "drive put DIR/document " + inbox + "/NEW", webDAV: "PUT " + inbox + "/NEW", api: (*caller).upload},
 	{name: "transfer", counter: balanceOf(shop), commands: "ledger transfer " + wallet + " " + shop + " 1", api: (*caller).transfer},
 	{name: "hold and capture", counter: balanceOf(shop), api: (*caller).holdAndCapture,
@@ -131,6 +155,16 @@ var rows = []*row{
 	{name: "run a job", want: "succeeded", api: (*caller).runJob},
 	{name: "submit and cancel a job", want: "index", api: (*caller).submitAndCancelJob,
 		commands: "job submit batch --project lab --time 1m --name NEW -- true && job cancel --name NEW -o json"},
+
+	{name: "usage record with tiers", format: 11, counter: tieredRecords, api: (*caller).submitTieredRecord,
+		commands: `usage submit - < {"id": "NEW", "project": "/project/workshop", "resource": "/resource/render", "plan": "basic", "instance": "cli", "end": NOW, "measures": {"tokens": 1}}`},
+	{name: "submit a review", format: 11, want: "confirmed", api: (*caller).replaceReview,
+		commands: "project review submit workshop --members-version VERSION --summary NEW --replace -o json"},
+	{name: "change a payer", format: 11, counter: budgetOfWorkshop, commands: "project payer change workshop --most BUDGET", api: (*caller).changePayer},
+	{name: "precondition holds", format: 11, counter: budgetOfWorkshop, api: changePayerIfUnchanged(savings),
+		commands: "project payer change workshop --most BUDGET --unchanged-since BEFORE_PAYER%20" + savings},
+	{name: "precondition fails", format: 11, isRefused: true, want: "has changed since", api: changePayerIfUnchanged(workshop),
+		commands: "project payer change workshop --most BUDGET --unchanged-since BEFORE_PAYER%20" + workshop},
 }
 
 // call returns an operation that always makes the same request.

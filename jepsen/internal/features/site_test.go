@@ -34,6 +34,8 @@ type site struct {
 	worker  uint64
 	drivers map[string]driver
 	lastID  int
+	format  uint32
+	workshopState
 }
 
 func (s *site) String() string { return fmt.Sprintf("%s with size %d", s.program, s.size) }
@@ -49,6 +51,7 @@ func startSite(t *testing.T, program string, size, nodes int) *site {
 	s.url = "http://" + strings.Replace(c.Node(leader).HTTPS(), "127.0.0.1", "localhost", 1)
 
 	began := time.Now()
+	s.format = s.whoami(t).ClusterFormat
 	s.setUp(t)
 	s.logIn(t)
 	asMember := s.memberConfig(t, leader)
@@ -78,12 +81,18 @@ func (s *site) createKey(t *testing.T, request *pb.CreateAccessKeyRequest) strin
 	return key.Id + ":" + key.Secret
 }
 
-// expand replaces the placeholders of a command line or an address. Each call has its own NEW.
+// expand replaces the placeholders of a command line or an address. Each call has its own NEW and BUDGET.
 func (s *site) expand(text string) string {
+	if strings.Contains(text, "BUDGET") {
+		text = strings.ReplaceAll(text, "BUDGET", s.nextBudget())
+	}
 	return strings.NewReplacer(
 		"NEW", s.newID(),
 		"DIR", s.cluster.Dir,
 		"JOB", s.endedJob,
+		"VERSION", s.membersVersion,
+		"BEFORE_PAYER", strconv.FormatUint(s.beforePayer, 10),
+		"BEFORE_TRANSFERS", strconv.FormatUint(s.beforeTransfers, 10),
 		"NOW", strconv.FormatInt(time.Now().Unix(), 10),
 	).Replace(text)
 }
@@ -95,10 +104,14 @@ func (s *site) newID() string {
 
 func (s *site) localFile(name string) string { return filepath.Join(s.cluster.Dir, name) }
 
-// command returns a run of the command line as the operator or the member. Text after " < " is its input.
+// command returns a run of the command line as the operator or the member. Text after " < " is its input,
+// and %20 is a space within an argument.
 func (s *site) command(as, line string) *exec.Cmd {
 	words, input, _ := strings.Cut(line, " < ")
-	cmd := exec.CommandContext(s.ctx, s.program, strings.Fields(words)...)
+	cmd := exec.CommandContext(s.ctx, s.program)
+	for word := range strings.FieldsSeq(words) {
+		cmd.Args = append(cmd.Args, strings.ReplaceAll(word, "%20", " "))
+	}
 	cmd.Env = append(os.Environ(), "ACQUIRED_CONTEXT="+s.localFile(as+".context"), "ACQUIRED_HOME="+s.localFile("home"))
 	cmd.Stdin = strings.NewReader(input)
 	return cmd

@@ -12,13 +12,16 @@ import acquired
 from acquired._messages import encode_within_json
 
 
-def call(cluster: acquired.Client, method: str, arguments: dict[str, object]) -> dict[str, object]:
+def call(cluster: acquired.Client, method: str, arguments: dict[str, object], preconditions: list[str] | None) -> dict[str, object]:
+    for precondition in preconditions or []:
+        index, path = precondition.split()
+        cluster = cluster.if_unchanged(int(index), path)
     function = operator.attrgetter(method)(cluster)
     before = time.process_time_ns()
     try:
         result = function(**arguments)
     except acquired.Fault as fault:
-        return {"fault": str(fault)}
+        return {"fault": str(fault), "nanoseconds": time.process_time_ns() - before}
     used = time.process_time_ns() - before
     return {"result": encode_within_json(result), "nanoseconds": used}
 
