@@ -98,7 +98,8 @@ func (timeline Timeline) validDuring(period schema.TimeRange) (f Funds, ok bool)
 		switch {
 		case len(allocations) > 0:
 			f.Asset, f.Scale = allocations[0].Asset, allocations[0].Scale
-			f.allocations = f.AllocationsIn(f.Asset)
+			// The slice is new, so it needs no further copy.
+			f.allocations = slices.DeleteFunc(allocations, func(a Allocation) bool { return a.Asset != f.Asset })
 		case len(payers) > 0:
 			f.Asset, f.Scale = payers[0].Asset, payers[0].Scale
 		default:
