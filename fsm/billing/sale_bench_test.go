@@ -45,11 +45,17 @@ func benchShop(b *testing.B) *bench {
 
 // sell makes one sale of 0.13 to each member, and returns the id of the last.
 func (m *bench) sell() (id string) {
-	var orders, finishes []proto.Message
+	var orders []proto.Message
 	for i := range salesPerEntry {
 		user := &statev1.Caller{Principal: fmt.Sprint("/user/u", i), Method: command.ByCertificate, IssuedUnixNanos: m.now}
 		orders = append(orders, &statev1.ReserveSale{User: user, Resource: llm, Project: "course", AtMost: tokens(4096)})
 	}
+	return m.reserveAndFinish(orders)
+}
+
+// reserveAndFinish returns the id of the last sale.
+func (m *bench) reserveAndFinish(orders []proto.Message) (id string) {
+	var finishes []proto.Message
 	for _, result := range m.do(billing.Reserve.Name, orders...) {
 		id = result.Response.(*pb.ReserveResponse).Sale.Id
 		finishes = append(finishes, &pb.FinishRequest{Id: id, Measures: tokens(100)})
@@ -100,4 +106,28 @@ func BenchmarkMonthOfSales(b *testing.B) {
 			m.do(billing.Receipt.Name, &pb.UsageReceiptRequest{Id: last})
 		}
 	})
+}
+
+// BenchmarkSalesOfManyProjects sells to a thousand projects in turn, so that consecutive sales share no cached record.
+func BenchmarkSalesOfManyProjects(b *testing.B) {
+	const projects, perEntry = 1000, 8
+	m := benchShop(b)
+	for i := range projects {
+		user, lab := fmt.Sprint("/user/c", i), fmt.Sprint("/project/p", i)
+		m.do(acl.Change.Name, &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: user}}}}})
+		m.do(project.Create.Name, &pb.CreateProjectRequest{Path: lab, Manager: user})
+		m.do(billing.GrantAllocation.Name, &pb.GrantAllocationRequest{Project: lab, Amount: "10000", Source: "/account/physics", EndUnixNanos: midnight("12-01")})
+	}
+	next := 0
+	for b.Loop() {
+		m.now += calendar.Second / 100
+		var orders []proto.Message
+		for range perEntry {
+			next = (next + 1) % projects
+			user := &statev1.Caller{Principal: fmt.Sprint("/user/c", next), Method: command.ByCertificate, IssuedUnixNanos: m.now}
+			orders = append(orders, &statev1.ReserveSale{User: user, Resource: llm, Project: fmt.Sprint("p", next), AtMost: tokens(4096)})
+		}
+		m.reserveAndFinish(orders)
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*perEntry), "ns/sale")
 }
