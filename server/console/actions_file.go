@@ -84,7 +84,7 @@ var fileActions = merged(shareActions, moveActions, trashActions, map[string]act
 	"lend-key": {
 		title: "S3 credentials for {path}", call: pb.Bucket_Lend_FullMethodName, button: "Get credentials",
 		inputs: []input{ofFile, {field: "operations", label: "Permissions", choices: []string{"Read", "Read, Write"}}},
-		done:   "These temporary credentials work with any S3 client. They will not be shown again.", next: to("/files/"),
+		done:   "These temporary credentials work with any S3 client. Save them now: you cannot look them up later.", next: to("/files/"),
 		secrets: func(_ *visit, m proto.Message) ([]field, error) {
 			key := m.(*pb.LendResponse)
 			return []field{

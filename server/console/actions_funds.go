@@ -72,15 +72,16 @@ var fundsActions = merged(accountStateActions, map[string]action{
 	},
 	"set-cap": {
 		title: "Set a spending cap in {project}", call: pb.Usage_SetMemberCap_FullMethodName, allowed: requires("Admin", "project"),
-		intro: "A cap limits how much of the project's funds one member can spend. Without a person, it applies to each member except the manager and deputies.",
+		intro: "A cap limits how much of the project's funds one member can spend. It counts only this project's usage. " +
+			"Members with a cap cannot spend these funds in a subproject until you set a cap there too, which may be unlimited.",
 		inputs: []input{
 			inProject,
-			{field: "member", label: "Person", kind: personKind, optional: true},
+			{field: "member", label: "Person", help: "Leave it empty to cap every member except the manager and deputies.", kind: personKind, optional: true},
 			{field: "amount", label: "Cap", help: "An amount, or unlimited.", kind: amountKind},
 			{field: "asset", label: "Currency", help: "Of all caps of the project. The default is that of its funds.", optional: true},
-			{field: "start_unix_nanos", label: "Count usage from", help: "In UTC, for all caps of the project. For its first cap, the default is now.", optional: true},
+			{field: "start_unix_nanos", label: "Count usage from (all members)", help: "In UTC. A change affects every cap of the project. For its first cap, the default is now.", optional: true},
 		},
-		current: currentCap, initial: capDefaults, complete: completeCap, answer: capAnswer, next: toProject,
+		current: currentCap, initial: capDefaults, complete: completeCap, consequences: capConsequences, answer: capAnswer, next: toProject,
 	},
 	"remove-cap": {
 		title: "Remove the cap of {member}", call: pb.Usage_RemoveMemberCap_FullMethodName, allowed: requires("Admin", "project"),
@@ -132,12 +133,6 @@ func completeCap(v *visit, vs values, m proto.Message) (err error) {
 // edited reports whether the submitted value of an input differs from the stored one that the form opened with.
 func (v *visit) edited(name string) bool {
 	return strings.TrimSpace(v.PostFormValue(name)) != v.PostFormValue(wasPrefix+name)
-}
-
-func capAnswer(v *visit, vs values, m proto.Message) (done string, warnings []string) {
-	res := m.(*pb.SetMemberCapResponse)
-	member := cmp.Or(v.nameOf(vs["member"]), "each member")
-	return "Set the cap of " + member + " to " + money(res.Amount, res.Asset) + ", for usage from " + day(res.StartUnixNanos) + ".", nil
 }
 
 // capDefaults fills in the currency of the project's current allocations, if they all have the same one.

@@ -39,12 +39,12 @@ var loginActions = map[string]action{
 
 // revokingEffects says what revoking all credentials of a user does. It follows "All your" or "All their".
 const revokingEffects = "logins, access keys, certificates and remembered devices are revoked, so scripts stop working. " +
-	"So do invitations, cheques, open requests, and the shares and public links that depend on this account alone. " +
+	"So do invitations, open requests, signed payments that nobody has collected yet, and the shares and public links that depend on this account alone. " +
 	"Waiting jobs can no longer start, and keep their reserved funds until somebody cancels them. Running jobs and Slurm jobs continue. " +
 	"The password, two-factor login and SSH keys stay."
 
 // revokedWithCredentials ends the confirmation of that.
-const revokedWithCredentials = "invitations, cheques and open requests no longer work, nor do the shares and public links that depended on this account alone. " +
+const revokedWithCredentials = "invitations, uncollected payments and open requests no longer work, nor do the shares and public links that depended on this account alone. " +
 	"To bring one back, choose Share again under Who has access."
 
 // offerToEndLogins offers the narrower way to log a user out.

@@ -1,11 +1,13 @@
 package console
 
 import (
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/shared/frontend/person"
 )
 
@@ -19,15 +21,34 @@ var (
 
 const guestUntilHelp = "The membership ends after this day (UTC). Without one, a guest who is already invited or a member keeps their last day, and a new one has none."
 
+// removalEffects says what else ends with a membership.
+const removalEffects = "Their project certificates are revoked. " +
+	"Their waiting jobs and open requests for it end, and so do the memberships that they gave themselves in subprojects. " +
+	"Shares and links that they made in its drives stop working."
+
 var memberActions = map[string]action{
 	"add-member": {
 		title: "Add a member to {project}", call: pb.Project_AddMember_FullMethodName, allowed: requires("Admin", "project"),
 		inputs: []input{inProject, personInput, memberUntil},
 		done:   "Added {principal} to {project}.", next: toProject, answer: warnOfNewMember,
 	},
+	"join-project": {
+		title: "Ask to join a project", call: pb.Project_AddMember_FullMethodName, allowed: requires("Admin", "project"), button: "Join",
+		intro: "The project's manager or a deputy decides.",
+		inputs: []input{{
+			field: "project", label: "Project", help: "Its short name, such as climate. If it is not suggested, ask its manager for the name.",
+			under: "/project", suggest: suggestNodes("/project", nil),
+		}},
+		prepare: func(v *visit, req proto.Message) error {
+			req.(*pb.AddMemberRequest).Principal = v.Me.Principal
+			return nil
+		},
+		done: "You are now a member of this project.", next: toProject,
+	},
 	"invite-guest": {
 		title: "Invite a guest to {project}", call: pb.Project_AddMembers_FullMethodName, allowed: requires("Admin", "project"), button: "Invite",
-		intro: "The guest gets a link by mail, and becomes a member by accepting it.", detour: guestDetour,
+		intro:  "The guest becomes a member by accepting a link. If this site sends no mail, you pass the link on yourself.",
+		detour: guestDetour, prepare: refuseOwnAddress,
 		inputs: []input{
 			inProject,
 			{field: "members.0.address", label: "E-mail address"},
@@ -50,14 +71,13 @@ var memberActions = map[string]action{
 		inputs: []input{inProject, ofPrincipal}, button: "Remove deputy",
 		warning: "{principal} stays a member of {project}, but can no longer manage it. Their open invitations stop working. " +
 			"Their open requests about it end, and so do the memberships that they gave themselves in subprojects.",
-		done: "{principal} is no longer a deputy.", next: toProject, answer: warnOfEffects,
+		ownWarning: "This is you, and you cannot make yourself a deputy again.", complete: rememberDeputy,
+		done: "{principal} is no longer a deputy.", next: toProjectAfterDemotion, answer: warnOfEffects,
 	},
 	"remove-member": {
 		title: "Remove a member", call: pb.Project_RemoveMember_FullMethodName, button: "Remove member",
 		inputs: []input{inProject, ofPrincipal}, facts: sourceFacts, answer: warnOfRemoval,
-		warning: "{principal} will lose all roles in {project}, and with them access to its files and funds. Their project certificates are revoked. " +
-			"Their waiting jobs and open requests for it end, and so do the memberships that they gave themselves in subprojects. " +
-			"Shares and links that they made in its drives stop working.",
+		warning: "{principal} will lose all roles in {project}, and with them access to its files and funds. " + removalEffects,
 		allowed: func(v *visit, vs values) (bool, error) {
 			if vs["principal"] == v.Me.Principal {
 				return true, nil
@@ -76,7 +96,7 @@ var memberActions = map[string]action{
 	"revoke-invitation": {
 		title: "Revoke an invitation", call: pb.Project_RevokeInvitation_FullMethodName, allowed: requires("Admin", "project"), button: "Revoke invitation",
 		inputs:  []input{inProject, {field: "address", fixed: true}},
-		warning: "The link that was sent to {address} stops working.",
+		warning: "The invitation link for {address} stops working.",
 		done:    "Revoked the invitation of {address}.", next: toProject,
 	},
 	"invitation-link": {
@@ -112,6 +132,19 @@ func keepUneditedTerms(v *visit, m proto.Message) error {
 	stored, err := pb.NewPeopleClient(v.Caller).Terms(v.Context(), &pb.TermsRequest{})
 	req.Text = stored.GetText()
 	return err
+}
+
+// refuseOwnAddress catches a member who invites themselves, for example because the browser has filled in the address.
+func refuseOwnAddress(v *visit, m proto.Message) error {
+	req := m.(*pb.AddMembersRequest)
+	own, _ := contactValues(v, values{"principal": v.Me.Principal}) // an operator has none
+	if !strings.EqualFold(own["email"], req.Members[0].Address) {
+		return nil
+	}
+	if member, _ := v.membership(req.Project, v.Me.Principal); member == nil { // the call reports an error
+		return nil
+	}
+	return fault.Invalid.New("this is your own address, and you are already a member: enter the guest's").With("field", "address")
 }
 
 func confirmDeputy(v *visit, vs values, res proto.Message) (done string, warnings []string) {
@@ -158,6 +191,14 @@ func (v *visit) membership(project, principal string) (*pb.ProjectMember, error)
 		return nil, err
 	}
 	return res.Members[0], nil
+}
+
+// allMembers returns the members of a project that the user can see.
+func (v *visit) allMembers(project string) ([]*pb.ProjectMember, error) {
+	return fetchAll("members", func(cursor string, limit uint32) ([]*pb.ProjectMember, string, error) {
+		res, err := v.project.Members(v.Context(), &pb.ProjectMembersRequest{Project: project, Cursor: cursor, Limit: limit})
+		return res.GetMembers(), res.GetCursor(), err
+	})
 }
 
 // currentEnd returns the last day of a membership for the form. The stored end is exclusive, hence the -1.

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"math"
 	"path"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/billing"
+	treepath "acquired/fsm/core/path"
 	"acquired/fsm/core/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -28,7 +30,11 @@ var projectActions = map[string]action{
 	"create-project": {
 		title: "New project", call: pb.Project_Create_FullMethodName, allowed: requiresOnParent("Write", "project", "/project"),
 		inputs: []input{
-			{field: "path", as: "project", label: "Name", help: "Such as climate, or climate/ocean for a subproject. It cannot be changed.", under: "/project", creates: true},
+			{as: "parent", fixed: true, optional: true},
+			{
+				field: "path", as: "project", label: "Name", help: "Such as climate, or climate/ocean for a subproject, without spaces. It cannot be changed.",
+				under: "/project", creates: true, kind: &kind{read: readNewProjectName},
+			},
 			{field: "title", label: "Title", optional: true},
 			{field: "description", label: "Description", optional: true, multiline: true},
 			{field: "manager", label: "Manager", kind: personKind},
@@ -39,7 +45,7 @@ var projectActions = map[string]action{
 			req.(*pb.CreateProjectRequest).Fields = typedFields(v, vs)
 			return nil
 		},
-		done: "Created {project}.", next: to("/projects/"), answer: warnOfDisabled("manager"),
+		done: "Created {project}.", next: toNewProject, answer: newProjectAnswer,
 	},
 	"change-project": {
 		title: "Edit {project}", call: pb.Project_Change_FullMethodName, allowed: requires("Admin", "project"), current: currentDetails,
@@ -50,15 +56,36 @@ var projectActions = map[string]action{
 			{field: "manager", label: "New manager", help: "The current manager stays a member, but loses their open requests and self-granted subprojects.", kind: personKind, optional: true},
 		},
 		moreInputs: fieldInputsWithStart,
-		complete: func(v *visit, vs values, req proto.Message) error {
-			req.(*pb.ChangeProjectRequest).Fields = typedFields(v, vs)
-			return nil
-		},
-		done: "Saved {project}.", next: toProject, answer: warnOfEffects,
+		complete:   completeProjectChange, consequences: managerConsequences,
+		done: "Saved {project}.", next: toProjectAfterDemotion, answer: warnOfEffects,
 	},
 	"set-quota":    quotaForm(input{field: "resource", label: "Resource", under: "/resource", suggest: suggestNodes("/resource", nil), kind: &kind{read: readQuotaResource}}, nil),
 	"change-quota": quotaForm(ofResource, currentQuota),
 }
+
+// readNewProjectName explains the mistakes that the API can only report in terms of paths and permissions.
+func readNewProjectName(_ *visit, vs values, typed string) (string, error) {
+	project, parent := vs["project"], vs["parent"]
+	prefix := strings.TrimPrefix(parent, "/project/") + "/"
+	if parent != "" && (!strings.HasPrefix(project, parent+"/") || project == parent+"/") {
+		return project, fault.Invalid.New("the name of this subproject must start with %[1]s, as in %[1]s%s", prefix, cmp.Or(shortName(path.Base(typed)), "lab"))
+	}
+	if _, err := treepath.Parse(project); err != nil {
+		return project, fault.Invalid.New("a name consists of the letters a to z, digits and hyphens, at most %d of them and no spaces, as in ocean-model: "+
+			"put the full name under Title", treepath.MaxSegment)
+	}
+	return project, nil
+}
+
+// newProjectAnswer sets the value "created" if the creator can open the project.
+func newProjectAnswer(v *visit, vs values, res proto.Message) (done string, warnings []string) {
+	if readable, _ := v.can("Read", vs["project"]); readable { // otherwise the list will do
+		vs["created"] = vs["project"]
+	}
+	return warnOfDisabled("manager")(v, vs, res)
+}
+
+func toNewProject(vs values) string { return pageOf(cmp.Or(vs["created"], vs["parent"], "/project")) }
 
 func quotaForm(resource input, current func(*visit, values) (values, error)) action {
 	title := "Set a quota for {project}"
@@ -102,7 +129,23 @@ func quotaAnswer(v *visit, vs values, res proto.Message) (done string, warnings 
 	if total, err := strconv.ParseUint(limit.Total, 10, 64); err == nil && used > total {
 		warnings = append(warnings, "the project already uses "+unit.Unit(limit.Unit).Round(used)+", which is more than this quota")
 	}
-	return "", warnings
+	return "", append(warnings, v.warnOfSmallerQuotaAbove(limit)...)
+}
+
+// warnOfSmallerQuotaAbove names the nearest visible project above whose quota keeps this one from being reached.
+func (v *visit) warnOfSmallerQuotaAbove(limit *pb.ClaimLimit) []string {
+	total, err := strconv.ParseUint(limit.Total, 10, 64)
+	if err != nil {
+		total = math.MaxUint64 // unlimited
+	}
+	for parent := path.Dir(limit.Project); strings.HasPrefix(parent, "/project/"); parent = path.Dir(parent) {
+		above, _ := v.totalLimit(values{"project": parent, "resource": limit.Resource}) // an error only drops the warning
+		if most, err := strconv.ParseUint(above.GetTotal(), 10, 64); err == nil && most < total {
+			return []string{"the project cannot reach this quota: " + sayProject(v, nil, parent) + " has " +
+				unit.Unit(limit.Unit).FormatLimit(above.Total) + " for itself and all its subprojects together"}
+		}
+	}
+	return nil
 }
 
 func currentQuota(v *visit, vs values) (values, error) {

@@ -2,6 +2,7 @@ package console
 
 import (
 	"errors"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,13 +62,36 @@ var userActions = map[string]action{
 		title: "Revoke a role of {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeRoles, button: "Revoke role",
 		inputs:  append([]input{{as: "role", fixed: true, optional: true}, {as: "back", fixed: true, optional: true}}, annotationInputs...),
 		prepare: untagged(roleTag), facts: roleFacts, answer: warnOfKeptRole,
-		warning: "{principal} loses the permissions of this role at once.",
-		done:    "Revoked the role.", next: toUserOrRole,
+		warning:    "{principal} loses the permissions of this role at once.",
+		ownWarning: "This is you. If this role is what lets you manage roles, you cannot undo this: only another administrator can.",
+		done:       "Revoked the role.", next: toUserOrRole,
 	},
 	"set-contact": {
-		title: "Contact details of {principal}", call: pb.Notify_SetContact_FullMethodName, current: contactValues, allowed: requires("Admin", "principal"),
-		inputs: []input{ofPrincipal, {field: "display_name", label: "Full name", optional: true}, {field: "email", label: "E-mail address", optional: true}},
-		done:   "Saved the contact details.", next: toUser, answer: warnOfSharedAddress,
+		title: "Contact details of {principal}", call: pb.Notify_SetContact_FullMethodName, current: contactValues, allowed: maySetContact,
+		inputs: []input{
+			ofPrincipal, {as: "back", fixed: true, optional: true},
+			{field: "display_name", label: "Full name", optional: true},
+			{field: "email", label: "E-mail address", help: "Unless you administer this user, a change of address needs approval.", optional: true},
+		},
+		done: "Saved the contact details.", next: toUserOrProfile, answer: warnOfSharedAddress,
+	},
+	"rename-user": {
+		title: "Change the login of {principal}", call: pb.Acl_Change_FullMethodName, allowed: requiresOnParent("Write", "principal", "/user"), button: "Change login",
+		intro: "The user keeps their roles, projects, password, keys and history, but must log in again and needs new certificates. Their Unix name stays.",
+		inputs: []input{
+			{field: "changes.0.move.path", as: "principal", fixed: true, kind: personKind},
+			{field: "changes.0.move.name", as: "login", label: "New login"},
+		},
+		ownWarning: "This is you: you will be logged out.",
+		done:       "Changed the login to {login}.", answer: warnOfNamesakes, next: toRenamedUser,
+	},
+	"remove-user": {
+		title: "Remove {principal}", call: pb.Acl_Change_FullMethodName, allowed: requiresOnParent("Write", "principal", "/user"), button: "Remove user",
+		inputs: []input{{field: "changes.0.remove.path", as: "principal", fixed: true, kind: personKind}}, safer: "disable-user",
+		warning: "This cannot be undone: {principal} loses all roles, memberships, keys and logins, and a new user with the same login gets none of them. " +
+			"Remove a user who was created by mistake, and disable one who has left.",
+		ownWarning: "This is you, and you will be logged out.",
+		done:       "Removed the user {principal}.", next: to("/users/"),
 	},
 	"set-password": {
 		title: "Set the password of {principal}", call: pb.Identity_SetPassword_FullMethodName,
@@ -76,9 +100,10 @@ var userActions = map[string]action{
 	},
 	"disable-user": {
 		title: "Disable {principal}", call: pb.Identity_Disable_FullMethodName, allowed: requires("Admin", "principal"), button: "Disable user",
-		inputs:  []input{ofPrincipal, {field: "reason", label: "Note for the audit log", help: "The user's administrators also see it on the user's page.", optional: true}},
-		warning: "All logins, keys and certificates of {principal} stop working at once. The user keeps their roles, projects and history, and can be enabled again.",
-		done:    "Disabled {principal}.", next: toUser, answer: warnOfDisabling,
+		inputs:     []input{ofPrincipal, {field: "reason", label: "Note for the audit log", help: "The user's administrators also see it on the user's page.", optional: true}},
+		warning:    "All logins, keys and certificates of {principal} stop working at once. The user keeps their roles, projects and history, and can be enabled again.",
+		ownWarning: "This is you, and you cannot undo it: only another administrator can enable you.",
+		done:       "Disabled {principal}.", next: toUser, answer: warnOfDisabling,
 	},
 	"set-last-day": {
 		title: "Last day of {principal}", call: pb.Identity_Disable_FullMethodName, allowed: requires("Admin", "principal"),
@@ -86,7 +111,8 @@ var userActions = map[string]action{
 			field: "end_unix_nanos", label: "Last day", help: "The user is disabled after this day (UTC). Without one, the account does not end.",
 			inclusive: true, optional: true,
 		}},
-		current: currentLastDay, prepare: alwaysSendEnd,
+		ownWarning: "This is you: after that day, only another administrator can enable you.",
+		current:    currentLastDay, prepare: alwaysSendEnd,
 		done: "Saved the last day of {principal}.", next: toUser,
 	},
 	"enable-user": {
@@ -106,7 +132,7 @@ var userActions = map[string]action{
 			{field: "read_only", label: "Read-only", optional: true},
 			accessKeyExpiry,
 		},
-		done: "Save the secret now: it will not be shown again.", next: toKeys,
+		done: "Save the secret now: you cannot look it up later.", next: toKeys,
 		secrets: func(_ *visit, m proto.Message) ([]field, error) {
 			key := m.(*pb.CreateAccessKeyResponse)
 			return []field{{"Key id", key.Id}, {"Secret", key.Secret}}, nil
@@ -121,7 +147,7 @@ var userActions = map[string]action{
 			{field: "project", label: "Project", help: "The only project that the key can charge. Without one, it can charge any of yours.", under: "/project", optional: true},
 			accessKeyExpiry,
 		},
-		done: "Save the key now: it will not be shown again.", next: toKeys,
+		done: "Save the key now: you cannot look it up later.", next: toKeys,
 		secrets: func(_ *visit, m proto.Message) ([]field, error) {
 			key := m.(*pb.CreateAccessKeyResponse)
 			return []field{{"API key", key.Id + ":" + key.Secret}}, nil
@@ -129,15 +155,22 @@ var userActions = map[string]action{
 	},
 	"revoke-access-key": {
 		title: "Revoke an access key", call: pb.Identity_RemoveAccessKey_FullMethodName, button: "Revoke key",
-		inputs:  []input{ofPrincipal, {field: "id", fixed: true}},
+		inputs:  []input{ofPrincipal, {field: "id", fixed: true, kind: &kind{say: sayAccessKey}}},
 		warning: "Programs that use the key {id} of {principal} stop working at once. This cannot be undone.",
-		done:    "Revoked the key {id}.", next: toKeys,
+		complete: func(v *visit, vs values, _ proto.Message) error {
+			vs["key"] = sayAccessKey(v, vs, vs["id"]) // its name is gone afterwards
+			return nil
+		},
+		answer: func(_ *visit, vs values, _ proto.Message) (string, []string) {
+			return "Revoked the key " + vs["key"] + ".", nil
+		},
+		next: toKeys,
 	},
 	"add-ssh-key": {
 		title: "Add an SSH key for {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeSSHKeys, prepare: prepareSSHKey, needsRecentLogin: true,
 		inputs: []input{
 			{field: "changes.0.annotate.path", as: "principal", fixed: true, kind: personKind},
-			{field: "changes.0.annotate.annotation.text", as: "key", label: "Public key", help: "The line in a file such as ~/.ssh/id_ed25519.pub."},
+			{field: "changes.0.annotate.annotation.text", as: "key", label: "Public key", help: "The line in a file such as ~/.ssh/id_ed25519.pub.", kind: publicKeyKind},
 			{field: "changes.0.annotate.annotation.end_unix_nanos", as: "expires", label: "Last day", help: "In UTC. Without one, the key works until you remove it.", inclusive: true, optional: true},
 		},
 		done: "Added the SSH key.", next: toKeys,
@@ -157,6 +190,39 @@ var accessKeyExpiry = input{
 }
 
 const roleTag, sshKeyTag = "applied-role", "ssh-pubkey"
+
+// publicKeyKind refuses a private key, and does not send it back to the browser.
+var publicKeyKind = &kind{
+	read: func(_ *visit, _ values, typed string) (string, error) {
+		if isPrivateKey(typed) {
+			return "", fault.Invalid.New("this is your private key, which must stay secret, and it was not saved: paste the line in the .pub file beside it")
+		}
+		return typed, nil
+	},
+	adjust: func(_ *visit, _ values, c *control) error {
+		if isPrivateKey(c.Value) {
+			c.Value = ""
+		}
+		return nil
+	},
+}
+
+// isPrivateKey recognizes the files of OpenSSH, OpenSSL and PuTTY. It does not parse them, because a field of one line
+// has dropped their line breaks.
+func isPrivateKey(text string) bool {
+	return strings.Contains(text, "PRIVATE KEY--") || strings.Contains(text, "PuTTY-User-Key-File-")
+}
+
+// sayAccessKey returns the name and the id of a key, or only the id.
+func sayAccessKey(v *visit, vs values, id string) string {
+	res, _ := v.identity.AccessKeys(v.Context(), &pb.AccessKeysRequest{Principal: vs["principal"]}) // the id will do
+	for _, key := range res.GetKeys() {
+		if key.Id == id && key.Name != "" {
+			return "“" + key.Name + "” (" + id + ")"
+		}
+	}
+	return id
+}
 
 func prepareSSHKey(_ *visit, m proto.Message) error {
 	key := m.(*pb.ChangeRequest).Changes[0].GetAnnotate().Annotation
@@ -179,6 +245,36 @@ func toUserOrRole(vs values) string {
 		return toRole(vs)
 	}
 	return toUser(vs)
+}
+
+// toUserOrProfile leads back to the page from which contact details are edited.
+func toUserOrProfile(vs values) string {
+	if vs["back"] == "profile" {
+		return "/me"
+	}
+	return toUser(vs)
+}
+
+// maySetContact also allows users to change their own name.
+func maySetContact(v *visit, vs values) (bool, error) {
+	if vs["principal"] == v.Me.Principal && !v.edited("email") {
+		return true, nil
+	}
+	return v.can("Admin", vs["principal"])
+}
+
+// renamedPath returns the user's path with the new login, or the present one while none is entered.
+func renamedPath(vs values) string {
+	if vs["login"] == "" {
+		return vs["principal"]
+	}
+	return path.Dir(vs["principal"]) + "/" + vs["login"]
+}
+
+func toRenamedUser(vs values) string { return pageOf(renamedPath(vs)) }
+
+func warnOfNamesakes(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
+	return "", unlessEmpty(person.NamesakeWarning(v.Context(), pb.NewPeopleClient(v.Caller), renamedPath(vs)))
 }
 
 // addContact adds the name and the address of a new user to the change that creates the user.

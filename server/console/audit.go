@@ -43,7 +43,7 @@ var loggedTerm = regexp.MustCompile(quotedText + `| (?:clauses?|plan|(?:share|li
 // auditHeadline returns the summary of a line in the words of the other pages. The page also has it as recorded.
 func auditHeadline(line *pb.AuditLine) string {
 	const maxBytes, shortenedRunes = 300, 100
-	headline := reword(cmp.Or(line.What, line.Command), loggedTerm, func(term string) string {
+	headline := reword(cmp.Or(roleHeadline(line), withoutTags(line), line.Command), loggedTerm, func(term string) string {
 		switch word, _, _ := strings.Cut(term[1:], " "); word {
 		case "clause", "clauses":
 			return strings.Replace(term, "clause", "access rule", 1)
@@ -57,6 +57,49 @@ func auditHeadline(line *pb.AuditLine) string {
 		return fmt.Sprintf("%.*s…", shortenedRunes, headline)
 	}
 	return headline
+}
+
+// accessChangeCommand changes users, roles and access rules.
+const accessChangeCommand = "acl.change"
+
+// roleHeadline names the role if a line only grants or revokes one, and otherwise returns "". The recorded summary has
+// only its number.
+func roleHeadline(line *pb.AuditLine) string {
+	if line.Command != accessChangeCommand || len(line.Changes) != 1 || line.Changes[0].Kind != "role" {
+		return ""
+	}
+	switch change := line.Changes[0]; change.Action {
+	case "add":
+		return "grant the role " + change.Name + " to " + change.Path
+	case "remove":
+		return "revoke the role " + change.Name + " from " + change.Path
+	}
+	return ""
+}
+
+// tagRewordings replace the tags of annotations at the start of a summary.
+var tagRewordings = []struct {
+	recorded *regexp.Regexp
+	shown    string
+}{
+	{regexp.MustCompile(`^take applied-role-\d+ off `), "revoke a role from "},
+	{regexp.MustCompile(`^set applied-role(?:-\d+)? of (\S+): (\S+)`), "grant the role $2 to $1"},
+	{regexp.MustCompile(`^take ssh-pubkey-\d+ off `), "remove an SSH key of "},
+	{regexp.MustCompile(`^set ssh-pubkey(?:-\d+)? of `), "set an SSH key of "},
+	{regexp.MustCompile(`^take clause-\d+ off `), "remove an access rule of "},
+	{regexp.MustCompile(`^set clause(?:-\d+)? of `), "set an access rule of "},
+	{regexp.MustCompile(`^change the tree: (\d+) changes`), "make $1 changes to users, roles or access"},
+}
+
+// withoutTags returns the summary of a line, with tagRewordings applied.
+func withoutTags(line *pb.AuditLine) string {
+	what := line.What
+	if line.Command == accessChangeCommand {
+		for _, r := range tagRewordings {
+			what = r.recorded.ReplaceAllString(what, r.shown)
+		}
+	}
+	return what
 }
 
 func audit(v *visit) (err error) {

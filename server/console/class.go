@@ -81,7 +81,21 @@ type classRow struct {
 	End     int64
 	Invite  bool
 	Choices []personChoice
+	// Repeats are the later lines that name the same person.
+	Repeats []int
+	// Standing says what happens to somebody who is already a member.
+	Standing string
 }
+
+// key identifies the row's person, like newMemberKey.
+func (row classRow) key() string {
+	if row.Invite {
+		return strings.ToLower(row.Address)
+	}
+	return row.Person.GetPath()
+}
+
+func newMemberKey(m *pb.NewMember) string { return m.Principal + strings.ToLower(m.Address) }
 
 func newClassPage(v *visit, project string) (page classPage, err error) {
 	page.Once = rand.Text()
@@ -233,6 +247,52 @@ func (p *classPage) read(v *visit) error {
 	p.HeaderLine, p.Members = people.HeaderLine, person.NewMembers(people.Entries, matches, end)
 	p.Dropped, p.TotalsLine, p.Ignored = people.Dropped, people.TotalsLine, people.Ignored
 	p.Shown = digestOfMembers(p.Members, len(p.Unresolved))
+	p.mergeRepeatedRows()
+	return p.markMembers(v)
+}
+
+// mergeRepeatedRows leaves one row for each of Members, with the last day that is sent.
+func (p *classPage) mergeRepeatedRows() {
+	ends := make(map[string]int64)
+	for _, m := range p.Members {
+		ends[newMemberKey(m)] = m.EndUnixNanos
+	}
+	var merged []classRow
+	positions := make(map[string]int)
+	for _, row := range p.Rows {
+		if at, isRepeated := positions[row.key()]; isRepeated {
+			merged[at].Repeats = append(merged[at].Repeats, row.Line)
+			merged[at].Choices = append(merged[at].Choices, row.Choices...)
+			continue
+		}
+		row.End = ends[row.key()]
+		positions[row.key()] = len(merged)
+		merged = append(merged, row)
+	}
+	p.Rows = merged
+}
+
+// markMembers shows what AddMembers does with those who are already members: it only extends an ordinary membership
+// that has an end.
+func (p *classPage) markMembers(v *visit) error {
+	all, err := v.allMembers(p.Project.Path)
+	if err != nil {
+		return err
+	}
+	members := make(map[string]*pb.ProjectMember)
+	for _, m := range all {
+		members[m.Principal] = m
+	}
+	for i := range p.Rows {
+		row := &p.Rows[i]
+		switch m := members[row.Person.GetPath()]; {
+		case m == nil:
+		case m.EndUnixNanos != 0 && row.End > m.EndUnixNanos && !leads(m):
+			row.Standing = "already a member, extended from " + lastDay(m.EndUnixNanos)
+		default:
+			row.Standing, row.End = "already a member, unchanged", m.EndUnixNanos
+		}
+	}
 	return nil
 }
 

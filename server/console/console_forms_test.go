@@ -136,6 +136,7 @@ func TestManagerEditsProject(t *testing.T) {
 		form := manager.get("/do/create-project?project=p/")
 		manager.submit(form, "project", "p/lab", "manager", "manager", "members", "member, other,").want(t, 200, "Created /project/p/lab")
 		form = manager.get("/do/change-project?project=/project/p/lab")
+		form = manager.submit(form, "title", "Laboratory", "description", "Lasers", "manager", "other") // asks to confirm
 		manager.submit(form, "title", "Laboratory", "description", "Lasers", "manager", "other").want(t, 200, "<h1>Laboratory", "<strong>other</strong>\n<small>member</small></span> <span>manager")
 	})
 }

@@ -42,7 +42,7 @@ func TestProjectReview(t *testing.T) {
 		must(cluster.Operator().Project.AddMember(t.Context(), &pb.AddMemberRequest{Project: "/project/p", Principal: "/user/other"}))
 		form = manager.submit(form, typed...)
 		form.want(t, 409, "has joined or left", `value="/user/other"`, `value="/user/member" checked`, "@DFG")
-		project := manager.submit(form, typed...)
+		project := manager.submit(manager.submit(form, typed...), typed...) // the second confirms the removal
 		project.want(t, 200, "Members confirmed: 2. Removed: 1. The next review is due on 1 Jan 2001.")
 		requestFunds().want(t, 200, "Request 1 ")
 		correction := manager.get("/do/review-project" + of)

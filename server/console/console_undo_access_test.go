@@ -74,7 +74,7 @@ func TestLoggingOutAManagerSaysWhatEnded(t *testing.T) {
 		admin := logIn(t, cluster, "/user/admin")
 		form := admin.get("/do/log-out-user?principal=/user/mia")
 		form.says(t, "End logins instead")
-		admin.submit(form).says(t, "Logged out mia everywhere.", "invitations, cheques and open requests no longer work", "Share again")
+		admin.submit(form).says(t, "Logged out mia everywhere.", "invitations, uncollected payments and open requests no longer work", "Share again")
 		time.Sleep(time.Second)
 
 		mia := logIn(t, cluster, "/user/mia")

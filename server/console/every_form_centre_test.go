@@ -29,11 +29,12 @@ var formSamples = map[string]string{
 	"name": "sample", "title": "A title", "text": "Be kind.", "reason": "a reason", "address": "guest@example.org", "email": "ann@example.org",
 	"password": "four-or-five-long-words", "key": sampleSSHKey,
 
-	"add-member.principal": "/user/newcomer", "create-user.principal": "fresh", "create-project.project": "fresh",
+	"add-member.principal": "/user/newcomer", "create-user.principal": "fresh", "create-project.project": "p/fresh",
 	"create-drive.path": "p/fresh", "create-drive.paid_until": "", "create-resource.resource": "fresh", "open-account.account": "fresh",
 	"create-folder.path": "/drive/p/d/", "prepay-drive.path": "/drive/p/d", "lend-key.path": "/drive/p/d",
 	"leave-project.principal": "/user/admin", "remove-deputy.principal": "/user/bo", "remove-project.project": "/project/old",
 	"unarchive-project.project": "/project/old", "archive-project.project": "/project/old", "renew-allocation.end": "2005-12-31",
+	"rename-user.principal": "/user/misspelt", "login": "spelt", "create-project.parent": "/project/p", "remove-user.principal": "/user/unwanted", "join-project.project": "old",
 	"summary": "We worked.", "project_review_months": "6", "mail-statements.month": "1999-10",
 	"rename-file.path": "/drive/p/d/misnamed.txt", "move-file.path": "/drive/p/d/misplaced.txt", "folder": "/drive/p/d/sorted/",
 	"empty-trash.path": "/drive/p/spare", "remove-drive.path": "/drive/p/spare",
@@ -70,7 +71,7 @@ type filledCentre struct {
 func startFilledCentre(t *testing.T) *filledCentre {
 	c := &filledCentre{Cluster: startWithDrive(t), pages: make(map[string]page)}
 	c.Principal("/user/admin", "/role/admin", "/role/cloudadmin")
-	c.Make("/user/newcomer", "/user/stranger", "/role/helper", "/account/centre/note")
+	c.Make("/user/misspelt", "/user/unwanted", "/user/newcomer", "/user/stranger", "/role/helper", "/account/centre/note")
 	c.admin = logIn(t, c.Cluster, "/user/admin")
 	c.fillMoney(t)
 	c.fillPeople(t)

@@ -157,7 +157,7 @@ func (f shownForm) with(name, value string) shownForm {
 	return f
 }
 
-// sendForm submits a form of the page at a path.
+// sendForm submits a form of the page at a path, and confirms its consequences if it asks for that.
 func (b *browser) sendForm(path string, f shownForm) page {
 	b.t.Helper()
 	target := cmp.Or(f.action, path)
@@ -170,7 +170,13 @@ func (b *browser) sendForm(path string, f shownForm) page {
 		}
 		return b.get(target + "?" + strings.Join(pairs, "&"))
 	}
-	return b.read(b.PostForm(console+target, f.values))
+	sent := b.read(b.PostForm(console+target, f.values))
+	for _, input := range hiddenInput.FindAllStringSubmatch(sent.html, -1) {
+		if input[1] == "confirmed" && f.values.Get("confirmed") == "" {
+			return b.sendForm(path, f.with("confirmed", input[2]))
+		}
+	}
+	return sent
 }
 
 // wantFormBack checks that a refused form has come back with its values and an error, and returns it.
@@ -185,7 +191,8 @@ func (p page) wantFormBack(t testing.TB, sent shownForm) shownForm {
 	back := forms[i]
 	for name, typed := range sent.values {
 		// A project review comes back with the present members, and so with their version.
-		if name == "once" || name == "members_version" || sent.field(name).kind == "password" {
+		// A request comes back with the unseen paths that it has warned of.
+		if name == "once" || name == "unseen" || name == "members_version" || sent.field(name).kind == "password" {
 			continue
 		}
 		if got, want := strings.Join(back.values[name], ","), strings.Join(typed, ","); got != strings.TrimSpace(want) && got != want {

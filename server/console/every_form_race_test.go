@@ -56,6 +56,7 @@ var formsThatLoseNothing = map[string][]string{
 		"remove-recipient", "empty-trash", "remove-drive",
 		"remove-payer", "remove-resource", "close-account",
 	},
+	"it is refused if the user is a member already, or has been renamed or removed": {"join-project", "rename-user", "remove-user"},
 	"it switches one thing on or off": {
 		"add-deputy", "remove-deputy", "archive-project", "unarchive-project", "disable-user", "freeze-account", "unfreeze-account",
 	},

@@ -144,6 +144,7 @@ var notEditForms = map[string]string{
 	"set-payer":           "change-payer edits one",
 	"set-quota":           "change-quota edits one",
 	"set-tiers":           "it shows the stored discounts, and says that it replaces them",
+	"rename-user":         "its field takes the new login",
 	"prepay-drive":        "it buys another term",
 
 	"ask-for-project-review": "it sets a new deadline",

@@ -45,6 +45,9 @@ type form struct {
 	User string
 	// Unseen are the paths that the user cannot see, and has been warned about.
 	Unseen string
+	// Consequences wait for the user's confirmation, and Confirmed is a digest of the request that has them.
+	Consequences []string
+	Confirmed    string
 	// Refusal is an error that belongs to no control.
 	Refusal string
 	// Preview is what submitting the form would do, if the user has asked.
@@ -207,6 +210,9 @@ func (f *form) prefill(v *visit) error {
 
 func (f *form) show(v *visit, status int) (err error) {
 	f.Title, f.Warning, f.User = f.say(v, f.title), f.say(v, f.warning), v.Me.Principal
+	if f.ownWarning != "" && f.values["principal"] == v.Me.Principal {
+		f.Warning = strings.TrimSpace(f.ownWarning + " " + f.Warning)
+	}
 	if f.Button = cmp.Or(f.button, "Save"); f.Request {
 		f.Button = "Request"
 		if err := f.describeReason(v); err != nil {

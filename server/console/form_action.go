@@ -40,6 +40,10 @@ type action struct {
 	button string
 	// warning makes the action destructive, and says what it affects.
 	warning string
+	// ownWarning comes before it if the input "principal" names the user.
+	ownWarning string
+	// consequences returns what the user must confirm before a request is sent, or nothing.
+	consequences func(*visit, proto.Message) ([]string, error)
 	// safer names an action with the same fixed inputs, which the form offers instead.
 	safer string
 	// facts returns the current state of what the action affects.
@@ -53,7 +57,7 @@ type action struct {
 	allowed func(*visit, values) (bool, error)
 	// prepare completes the request.
 	prepare func(*visit, proto.Message) error
-	// complete is prepare with the values of the inputs.
+	// complete is prepare with the values of the inputs. It can add values for answer and next.
 	complete func(*visit, values, proto.Message) error
 	// perform, if set, runs instead of call, for an action that needs several API calls. Such an action cannot be
 	// submitted for approval.

@@ -39,7 +39,7 @@ func draftOf(r *http.Request) url.Values {
 	draft := maps.Clone(r.PostForm)
 	draft.Del(resumeInput)
 	for _, in := range a.inputs {
-		if in.control(a.newRequest(), "").Type == "password" {
+		if in.control(a.newRequest(), "").Type == "password" || isPrivateKey(draft.Get(in.name())) {
 			draft.Del(in.name())
 		}
 	}

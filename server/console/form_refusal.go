@@ -59,6 +59,9 @@ func (f *form) blame(refusal *fault.Fault) {
 	if plan := f.values["plan"]; plan != "" { // pages call it a price list
 		message = strings.ReplaceAll(message, "plan "+plan+" ", "the price list "+fault.Quote(plan)+" ")
 	}
+	if role := f.values["role"]; refusal.Kind == fault.NotFound && role != "" && refusal.Details["path"] == role {
+		message = "the role " + role + " does not exist, or you cannot see it: empty the field to get suggestions"
+	}
 	if f.Request && refusal.Details["field"] == "reason" {
 		f.Reason.Refusal = message
 		return

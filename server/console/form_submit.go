@@ -130,6 +130,9 @@ func (f *form) submit(v *visit) error {
 	if f.Request {
 		return f.ask(v, req)
 	}
+	if shown, err := f.showConsequences(v, req); shown || err != nil {
+		return err
+	}
 	if f.changesAccess() {
 		return f.changeAccess(v, req)
 	}
@@ -275,7 +278,7 @@ func (v *visit) once() context.Context {
 	}
 	public := url.Values{}
 	for name, texts := range v.PostForm {
-		if name != "password" {
+		if name != "password" && name != confirmedInput {
 			public[name] = texts
 		}
 	}

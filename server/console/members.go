@@ -19,6 +19,9 @@ type membersPart struct {
 	Me          string
 	Members     list[memberRow]
 	Invitations []*pb.Invitation
+	// CanJoin reports that the user is not a member, and Demoted is who has just stopped being the manager or a deputy.
+	CanJoin bool
+	Demoted string
 	// Warning says that the project's manager is disabled. A sync from an identity directory can disable a user without
 	// anybody noticing.
 	Warning string
@@ -52,7 +55,11 @@ func (v *visit) membersOf(p *pb.ProjectDescription) (part membersPart, err error
 	if own != nil && p.Manager != v.Me.Principal {
 		part.Me = v.Me.Principal
 	}
+	part.CanJoin = own == nil && !v.Me.Operator
 	if part.Manages, err = v.can("Admin", p.Path); !part.Manages {
+		return part, err
+	}
+	if part.Demoted, err = v.demotedMember(p.Path); err != nil {
 		return part, err
 	}
 	invited, err := v.project.Invitations(v.Context(), &pb.InvitationsRequest{Project: p.Path})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,7 +47,7 @@ var projectReviewActions = map[string]action{
 			{field: "replace", optional: true, listed: true, kind: &kind{adjust: offerToReplace}},
 		},
 		facts: projectReviewFacts, initial: replaceableReview, complete: completeProjectReview, answer: confirmProjectReview,
-		detour: warnOfChangedMembers, button: "Submit the review", next: toProject,
+		consequences: reviewConsequences, detour: warnOfChangedMembers, button: "Submit the review", next: toProject,
 	},
 	"ask-for-project-review": {
 		title: "Ask for the project review of {project}", call: pb.Project_ChangeReview_FullMethodName,
@@ -161,10 +162,7 @@ func warnOfChangedMembers(v *visit, vs values) *detour {
 
 // removableMembers returns all members but the manager.
 func removableMembers(v *visit, vs values) (options []option, _ error) {
-	members, err := fetchAll("members", func(cursor string, limit uint32) ([]*pb.ProjectMember, string, error) {
-		res, err := v.project.Members(v.Context(), &pb.ProjectMembersRequest{Project: vs["project"], Cursor: cursor, Limit: limit})
-		return res.GetMembers(), res.GetCursor(), err
-	})
+	members, err := v.allMembers(vs["project"])
 	for _, m := range members {
 		if !slices.Contains(m.Roles, "manager") {
 			options = append(options, option{m.Principal, describeReviewedMember(m)})
@@ -236,17 +234,74 @@ func entriesIn(vs values, input string) (entries []string, _ error) {
 	return entries, nil
 }
 
-func confirmProjectReview(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
+// reviewConsequences names the members whom a review removes, and the publications that it lists twice.
+func reviewConsequences(v *visit, m proto.Message) (said []string, _ error) {
+	req := m.(*pb.CreateProjectReviewRequest)
+	review, err := v.projectReviewOf(req.Project)
+	if err != nil || review.MembersVersion != req.MembersVersion { // the call refuses an outdated list
+		return nil, err
+	}
+	if len(req.Remove) > 0 {
+		said = append(said, "This removes "+v.sayNames(req.Remove, len(req.Remove))+" from the project, and ends their access to its files and funds. "+
+			removalEffects+" Correcting the review does not bring them back.")
+	}
+	return append(said, repeatedPublications(req.Publications)...), nil
+}
+
+// sayNames lists up to so many users, and counts the others.
+func (v *visit) sayNames(principals []string, most int) string {
+	named := principals[:min(len(principals), most)]
+	v.lookUp(named)
+	var names []string
+	for _, principal := range named {
+		names = append(names, v.nameWithLogin(principal))
+	}
+	said := strings.Join(names, ", ")
+	if rest := len(principals) - len(named); rest > 0 {
+		said += " " + othersText(uint32(rest), true)
+	}
+	return said
+}
+
+var doiPattern = regexp.MustCompile(`\b10\.\d{4,9}/\S*[^\s.,;)]`)
+
+// repeatedPublications returns a sentence for each entry that repeats the text or the first DOI of an earlier one. That
+// is not refused, because two chapters can have the DOI of their book.
+func repeatedPublications(entries []string) (said []string) {
+	firstWith := make(map[string]int)
+	for i, entry := range entries {
+		key := strings.ToLower(cmp.Or(doiPattern.FindString(entry), entry))
+		if first, isRepeated := firstWith[key]; isRepeated {
+			said = append(said, fmt.Sprintf("Publications %d and %d both have %s, and will count as two. If they are the same, delete one.", first+1, i+1, fault.Quote(key)))
+		} else {
+			firstWith[key] = i
+		}
+	}
+	return said
+}
+
+func confirmProjectReview(v *visit, vs values, m proto.Message) (done string, warnings []string) {
 	res := m.(*pb.CreateProjectReviewResponse)
+	var leavers []string
 	for _, removed := range res.Removed {
+		leavers = append(leavers, removed.Principal)
 		for _, warning := range []string{sourceWarning(removed.GrantedBy, removed.MappedBy), person.DescribeEffects(removed.Effects)} {
 			if warning != "" {
-				warnings = append(warnings, removed.Principal+": "+warning)
+				warnings = append(warnings, v.nameOf(removed.Principal)+": "+warning)
 			}
 		}
 	}
+	// The project's page also counts those whom a replaced review has removed.
+	review, _ := v.projectReviewOf(vs["project"]) // the review is submitted in any case
+	total := max(int(review.GetReport().GetRemoved()), len(leavers))
 	done = fmt.Sprintf("Submitted the project review. Members confirmed: %d. Removed: %d. The next review is due on %s.",
-		res.Confirmed, len(res.Removed), lastDay(res.DueUnixNanos))
+		res.Confirmed, total, lastDay(res.DueUnixNanos))
+	if earlier := total - len(leavers); earlier > 0 {
+		done += fmt.Sprintf(" Removed before this correction: %d.", earlier)
+	}
+	if len(leavers) > 0 {
+		done += " No longer in the project: " + v.sayNames(leavers, confirmedPrincipals) + "."
+	}
 	return done, warnings
 }
 

@@ -55,8 +55,22 @@ func (p requestPage) InWords() bool {
 	if payerHeadline(p.AskedCommand) != "" {
 		return true
 	}
+	if len(p.Summary) == 1 && (p.Own || about(p.AskedCommand) == p.Summary[0]) { // it would repeat the headline
+		return true
+	}
 	complete := p.Command == "project.create" || strings.HasPrefix(p.Command, "allocation.")
 	return len(p.Changes) > 0 && (complete || p.Own) || complete && p.UntilUnixNanos == 0
+}
+
+// UsualApprover says who has the command's permissions under the default rules. The API does not name the approvers,
+// because the asker may not be allowed to see them.
+func (p requestPage) UsualApprover() string {
+	switch p.Command {
+	case "project.add_member", "project.add_members", "project.change_member", "project.remove_member", "project.change",
+		"usage.set_member_cap", "usage.remove_member_cap", "drive.share":
+		return "the project's manager or a deputy"
+	}
+	return "an administrator of this site"
 }
 
 // LastDay returns the last day that was asked for, for a date input.

@@ -9,7 +9,6 @@ import (
 
 	"acquired/fsm/billing"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 	"acquired/server/shared/frontend/statement"
 )
 
@@ -238,22 +237,6 @@ func (s *standing) addSlurm(v *visit) error {
 		}
 		if name != "" {
 			s.Slurm = append(s.Slurm, slurmAccount{a.Resource, name})
-		}
-	}
-	return err
-}
-
-func (s *standing) addCap(v *visit) error {
-	if v.Me.Operator {
-		return nil
-	}
-	res, err := v.usage.MemberCaps(v.Context(), &pb.MemberCapsRequest{Project: s.Path, Member: v.Me.Principal})
-	if isHidden(err) || isInvalid(err) || fault.KindOf(err) == fault.Conflict { // not a member, for example
-		return nil
-	}
-	for _, own := range res.GetMembers() {
-		if own.Cap != "unlimited" {
-			s.Cap, s.CapsStart = own, res.StartUnixNanos
 		}
 	}
 	return err

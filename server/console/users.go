@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -94,6 +95,8 @@ type userPage struct {
 	*pb.Person
 	// Administers reports that the visitor has Admin on the user.
 	Administers bool
+	// Renames reports that the visitor may change the login, and remove the user.
+	Renames bool
 	// ChangesRoles reports that the visitor may give the user some roles, and take them.
 	ChangesRoles bool
 	Permissions  list[permissionRow]
@@ -115,6 +118,9 @@ func user(v *visit, node *pb.DescribeResponse) error {
 	}
 	page := userPage{Person: found[0].Person}
 	if page.Administers, err = v.can("Admin", page.Path); err != nil {
+		return err
+	}
+	if page.Renames, err = v.canAny(need{"Write", path.Dir(page.Path)}); err != nil {
 		return err
 	}
 	if page.ChangesRoles, err = mayChangeRoles(v, values{"principal": page.Path}); err != nil {

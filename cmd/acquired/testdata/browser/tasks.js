@@ -253,7 +253,7 @@ const administrator = {
   async 'creates a project with a quota and an allocation'(user) {
     await user.open('Projects', 'New project');
     await user.submit('Save', { Name: 'fusion', Title: 'Fusion', Manager: 'nina', Members: 'sam, maria' });
-    await user.follow('Fusion', 'Set a quota');
+    await user.follow('Set a quota');
     await user.submit('Save', { Resource: 'cluster', Quota: '640' });
     await user.follow('Grant an allocation');
     await user.submit('Save', { 'From account': 'centre/pool', Amount: '3000', 'Last day': dateIn(90) });
