@@ -75,7 +75,12 @@ func takesDate(flag *pflag.Flag) bool {
 
 const notedAnnotation = "acquired-date-noted"
 
-// noteDates prints, once and earliest first, the instant that each date without a time stands for.
+// isBeginning reports whether a flag says when something begins. Everybody expects a date there to mean the start of that day.
+func isBeginning(flag *pflag.Flag) bool {
+	return argtype.OfFlag(flag) == argtype.Time && slices.Contains([]string{"start", "from", "since"}, flag.Name)
+}
+
+// noteDates prints, once and earliest first, the instant that each date without a time stands for, except for beginnings.
 func noteDates(cmd *cobra.Command) {
 	var flags []*pflag.Flag
 	cmd.Flags().Visit(func(flag *pflag.Flag) { flags = append(flags, flag) })
@@ -83,7 +88,7 @@ func noteDates(cmd *cobra.Command) {
 	for _, flag := range flags {
 		day, err := time.Parse(time.DateOnly, flag.Value.String())
 		_, isNoted := flag.Annotations[notedAnnotation]
-		if err == nil && !isNoted && takesDate(flag) {
+		if err == nil && !isNoted && takesDate(flag) && !isBeginning(flag) {
 			_ = cmd.Flags().SetAnnotation(flag.Name, notedAnnotation, nil) // the flag exists
 			fmt.Fprintf(cmd.ErrOrStderr(), "note: --%s %s means %s\n", flag.Name, flag.Value, dateMeaning(flag, day))
 		}
