@@ -29,9 +29,28 @@ const (
 
 const monthLayout = "2006-01"
 
+// A FreedBill is one result of the search.
+type FreedBill struct {
+	// Finding is a sentence without its full stop, and without any command.
+	Finding string
+	// Project, Resource and Month name the bill to reassign. They are empty if there is none.
+	Project, Resource string
+	Month             time.Time
+	// nextStep continues Finding for the command line.
+	nextStep string
+}
+
 // FreedAllocations returns advice, with commands, about the first few bills that an allocation can pay after the
 // correction in response has refunded it. The wording may change. It skips anything that the caller may not read.
-func FreedAllocations(ctx context.Context, conn grpc.ClientConnInterface, response proto.Message) []string {
+func FreedAllocations(ctx context.Context, conn grpc.ClientConnInterface, response proto.Message) (advice []string) {
+	for _, bill := range FreedBills(ctx, conn, response) {
+		advice = append(advice, bill.Finding+bill.nextStep)
+	}
+	return advice
+}
+
+// FreedBills is FreedAllocations for a front end that has no commands.
+func FreedBills(ctx context.Context, conn grpc.ClientConnInterface, response proto.Message) []FreedBill {
 	posted, ok := response.(interface{ GetPostings() []*pb.Recharge })
 	if !ok {
 		return nil
@@ -55,7 +74,10 @@ func FreedAllocations(ctx context.Context, conn grpc.ClientConnInterface, respon
 		}
 	}
 	if s.stopped && len(s.searched) > 0 {
-		s.advice = append(s.advice, "Not all bills were checked. An admin of the project and the resource can see whether a refunded allocation can pay another with: acquired usage reassign")
+		s.advice = append(s.advice, FreedBill{
+			Finding:  "Not all bills were checked. An admin of the project and the resource can see whether a refunded allocation can pay another",
+			nextStep: " with: acquired usage reassign",
+		})
 	}
 	return s.advice
 }
@@ -66,7 +88,7 @@ type freedSearch struct {
 	ofProject   map[string][]*pb.ProjectAllocation
 	searched    map[string]bool
 	queries     int
-	advice      []string
+	advice      []FreedBill
 	// stopped is set once a limit or an error has ended the search early.
 	stopped bool
 }
@@ -109,9 +131,9 @@ func monthsToSearch(a *pb.ProjectAllocation, refund *pb.Recharge) (months []time
 func (s *freedSearch) searchAllocation(ctx context.Context, a *pb.ProjectAllocation, refund *pb.Recharge) {
 	for _, month := range monthsToSearch(a, refund) {
 		for _, bill := range s.billsLeftToOthers(ctx, a, month) {
-			sentence := s.adviseOn(ctx, a, bill)
-			if sentence != "" && !slices.Contains(s.advice, sentence) {
-				s.advice = append(s.advice, sentence)
+			found := s.adviseOn(ctx, a, bill)
+			if found.Finding != "" && !slices.Contains(s.advice, found) {
+				s.advice = append(s.advice, found)
 			}
 		}
 	}
@@ -151,16 +173,19 @@ func coversResource(a *pb.ProjectAllocation, resource string) bool {
 	return len(a.Resources) == 0 || slices.ContainsFunc(a.Resources, func(top string) bool { return strings.HasPrefix(resource+"/", top+"/") })
 }
 
-// adviseOn returns advice if the allocation can pay the bill, or "". It asks the cluster to preview a reassignment of
-// the bill, so that the payment rules are not duplicated here.
-func (s *freedSearch) adviseOn(ctx context.Context, a *pb.ProjectAllocation, bill billName) string {
+// adviseOn returns advice if the allocation can pay the bill, or else no finding. It asks the cluster to preview a
+// reassignment of the bill, so that the payment rules are not duplicated here.
+func (s *freedSearch) adviseOn(ctx context.Context, a *pb.ProjectAllocation, bill billName) FreedBill {
 	if !s.mayQuery() {
-		return ""
+		return FreedBill{}
+	}
+	toReassign := func(finding, nextStep string) FreedBill {
+		return FreedBill{Finding: finding, Project: bill.project, Resource: bill.resource, Month: bill.month, nextStep: nextStep}
 	}
 	command := fmt.Sprintf("acquired usage reassign %s --resource %s --month %s", bill.project, bill.resource, bill.month.Format(monthLayout))
 	res, err := s.usage.PreviewReassign(ctx, &pb.ReassignRequest{Project: bill.project, Resource: bill.resource, MonthUnixNanos: bill.month.UnixNano()})
 	if errors.Is(err, fault.Conflict) || errors.Is(err, fault.Insufficient) {
-		return fmt.Sprintf("Allocation %s may now be able to pay another bill. To see what prevents that: %s", a.Id, command)
+		return toReassign("Allocation "+a.Id+" may now be able to pay another bill", ". To see what prevents that: "+command)
 	}
 	s.stopped = err != nil && !errors.Is(err, fault.NotFound) // queued jobs have payments, but no bill
 	increases := slices.DeleteFunc(res.GetChanges(), func(c *pb.FundingChange) bool { return strings.HasPrefix(c.Difference, "-") })
@@ -170,14 +195,14 @@ func (s *freedSearch) adviseOn(ctx context.Context, a *pb.ProjectAllocation, bil
 		}
 		canPay := fmt.Sprintf("Allocation %s can now pay %s %s of another bill", a.Id, c.Difference, c.Asset)
 		if len(increases) > 1 {
-			return canPay + ", but reassigning it also moves other money. Preview that with: " + command
+			return toReassign(canPay+", but reassigning it also moves other money", ". Preview that with: "+command)
 		}
-		return fmt.Sprintf("%s: %s --apply --reason 'a refund freed allocation %s'", canPay, command, a.Id)
+		return toReassign(canPay, fmt.Sprintf(": %s --apply --reason 'a refund freed allocation %s'", command, a.Id))
 	}
 	// A reassignment first settles any amount that is due. That payment appears only in the postings, and not in the
 	// changes.
 	if slices.ContainsFunc(res.GetPostings(), func(p *pb.Recharge) bool { return p.Kind == "payment" && p.Account == a.Account }) {
-		return fmt.Sprintf("Allocation %s will pay a bill that is due. To collect it now: acquired usage settle %s", a.Id, bill.project)
+		return FreedBill{Finding: "Allocation " + a.Id + " will pay a bill that is due", nextStep: ". To collect it now: acquired usage settle " + bill.project}
 	}
-	return ""
+	return FreedBill{}
 }
