@@ -20,8 +20,9 @@ var creditActions = map[string]action{
 		answer: creditAnswer, next: toPage("project", "/project"),
 	},
 	"undo-credit": {
-		title: "Take back a credit in {project}", call: pb.Usage_Credit_FullMethodName, allowed: administersCredited, facts: creditFacts, button: "Take back",
-		intro:  "The project is charged again, starting with its latest credit.",
+		title: "Take back a credit in {project}", call: pb.Usage_Credit_FullMethodName, allowed: administersCredited, facts: givenCreditFacts, button: "Take back",
+		intro: "The project is charged again, starting with its latest credit. This form does not take back the refund of a job: " +
+			"a partial refund of a Slurm job has Undo refund beside the job, and other refunds are final.",
 		inputs: creditInputs(input{help: "The default is all credits for the month, or for the day.", optional: true}),
 		prepare: func(_ *visit, req proto.Message) error {
 			req.(*pb.CreditRequest).Undo = true
@@ -102,7 +103,13 @@ func (c *control) presetTo(value string) {
 }
 
 func creditAnswer(v *visit, vs values, res proto.Message) (done string, warnings []string) {
-	return "Gave the credit of " + creditedSum(res) + " to " + sayProject(v, vs, vs["charged"]) + ".", nil
+	done = "Gave the credit of " + creditedSum(res) + " to " + sayProject(v, vs, vs["charged"]) + "."
+	for _, posting := range res.(*pb.CreditResponse).Postings {
+		if posting.FileMonth > creditedMonth(vs) {
+			return done + " It appears on the statement of " + posting.FileMonth + ".", nil
+		}
+	}
+	return done, nil
 }
 
 // creditedSum returns what a CreditResponse has given back, such as "9 EUR".
@@ -132,9 +139,59 @@ func administersCredited(v *visit, vs values) (bool, error) {
 	return v.can("Admin", vs["resource"])
 }
 
-func creditFacts(_ *visit, vs values) ([]field, error) {
+// isCreditedMonthClosed asks the monthly file, because a closed month's statement is provisional during an import. It
+// reports false if the file cannot be read.
+func (v *visit) isCreditedMonthClosed(vs values) bool {
+	month, err := time.Parse(monthLayout, creditedMonth(vs))
+	if err != nil {
+		return false
+	}
+	res, err := v.usage.Recharges(v.Context(), &pb.RechargesRequest{Project: vs["project"], MonthUnixNanos: month.UnixNano()})
+	return err == nil && !res.Provisional
+}
+
+func creditedMonth(vs values) string {
 	firstDay := vs["month"]
-	return []field{{"Month", firstDay[:min(len(firstDay), len(monthLayout))]}}, nil
+	return firstDay[:min(len(firstDay), len(monthLayout))]
+}
+
+func creditFacts(v *visit, vs values) ([]field, error) {
+	facts := []field{{"Month", creditedMonth(vs)}}
+	if v.isCreditedMonthClosed(vs) {
+		facts = append(facts, field{"Note", "The month is closed, so this appears on the statement of the first month that is still open."})
+	}
+	return facts, nil
+}
+
+// givenCreditFacts adds what has been given back for the month. That is on later statements if the month had closed.
+// A statement does not tell a credit from the refund of a job.
+func givenCreditFacts(v *visit, vs values) ([]field, error) {
+	facts, err := creditFacts(v, vs)
+	month, malformed := time.Parse(monthLayout, creditedMonth(vs))
+	if err != nil || malformed != nil { // submitting the form reports a malformed month
+		return facts, err
+	}
+	res, err := v.charges(vs["project"], month, time.Now())
+	if isInvalid(err) || isTooLarge(err) { // the form works without the list
+		return facts, nil
+	}
+	if err != nil {
+		return facts, err
+	}
+	const label = "Credited or refunded"
+	var given []field
+	for _, asset := range res.Assets {
+		for _, line := range asset.Lines {
+			if line.Kind == "correction" && line.Reason != "" && line.Period == creditedMonth(vs) && !isZero(line.Amount) {
+				amount := money(new(total).subtract(line.Amount).String(), asset.Asset)
+				given = append(given, field{label, amount + " for " + resourceName(line.Resource) + " in " + line.Project + ": “" + line.Reason + "”"})
+			}
+		}
+	}
+	if len(given) == 0 {
+		given = []field{{label, "no credit is on the statements"}}
+	}
+	return append(facts, firstFacts(given)...), nil
 }
 
 // creditForms returns the URLs of the forms that give and take back a credit for a statement's month. Both are empty

@@ -26,15 +26,15 @@ var fundsActions = merged(accountStateActions, map[string]action{
 		inputs: []input{
 			inProject, ofWrongPayer,
 			{
-				field: "accounts", as: "source", label: "Account", help: "Several, separated by commas, pay in turn. Open a new one under Accounts.",
-				under: "/account", suggest: suggestNodes("/account", isAllocationAccount),
+				field: "accounts", as: "source", label: "Account", help: "Several, separated by commas, pay in turn.",
+				under: "/account", suggest: suggestNodes("/account", isUnlikelyPayer), kind: payingAccountKind,
 			},
 			paidResources,
 			{field: "most", label: "Monthly budget", help: "An amount, or unlimited. A new payer without one has no limit.", kind: amountKind, optional: true},
 			{field: "start_unix_nanos", label: "First day", help: "In UTC. The default is now or, if the project has no payer, as far back in this month as it had none.", optional: true},
 			{field: "end_unix_nanos", label: "Last day", help: "In UTC.", inclusive: true, optional: true},
 			{field: "keep_others", label: "Keep the other payers", help: "They resume after the last day, and those of resources below these stay."},
-			{field: "replace", label: "Confirm the replacement", help: "Drops a last day, shares or a scheduled payer, which is otherwise refused."},
+			{field: "replace", label: "Confirm the replacement", help: "Needed only if the new payer removes another's last day, ends a split of the costs, or replaces a payer that has not started."},
 		},
 		initial: newPayerDefaults, complete: completeReplacedPeriod,
 		prepare: prepareNewPayer, send: sendPayer, answer: newPayerAnswer, next: toProject,

@@ -28,7 +28,7 @@ var projectActions = map[string]action{
 	"create-project": {
 		title: "New project", call: pb.Project_Create_FullMethodName, allowed: requiresOnParent("Write", "project", "/project"),
 		inputs: []input{
-			{field: "path", as: "project", label: "Name", help: "Such as climate, or climate/ocean for a subproject. It cannot be changed.", under: "/project", creates: true},
+			{field: "path", as: "project", label: "Name", help: "Such as climate, or climate/ocean for a subproject, which spends the funds of climate. It cannot be changed.", under: "/project", creates: true},
 			{field: "title", label: "Title", optional: true},
 			{field: "description", label: "Description", optional: true, multiline: true},
 			{field: "manager", label: "Manager", kind: personKind},
@@ -131,22 +131,27 @@ var (
 
 var allocationActions = map[string]action{
 	"grant-allocation": {
-		title: "New allocation for {project}", call: pb.Allocation_Grant_FullMethodName, allowed: mayGrant, initial: grantDefaults, facts: missingPoolFacts,
+		title: "New allocation for {project}", call: pb.Allocation_Grant_FullMethodName, allowed: mayGrant, initial: grantDefaults, facts: newAllocationFacts,
 		inputs: []input{
 			inProject,
-			{field: "source", label: "From account", help: "An allocation from a resource's pool pays only for that resource.", under: "/account", kind: sourceKind, suggest: suggestSources, options: sourceOptions},
-			{field: "amount", label: "Amount", help: "In the asset of that account.", kind: amountKind},
+			{field: "source", label: "From account", help: "An allocation from a resource's pool pays for that resource, unless you name others below.", under: "/account", kind: sourceKind, suggest: suggestSources, options: sourceOptions},
+			{field: "amount", label: "Amount", help: "In the currency of that account.", kind: amountKind},
 			{field: "start_unix_nanos", label: "First day", help: "In UTC. The default is the start of this month.", optional: true},
 			lastDayInput,
+			{
+				field: "resources", label: "Resources", help: "Separate several with commas. The default is those of the pool, or else all.",
+				under: "/resource", suggest: suggestNodes("/resource", nil), optional: true,
+			},
 			{field: "description", label: "Description", help: "Such as the number of the award.", optional: true},
 			{field: "renews", label: "Renews allocation", help: "Its number, or none for a separate award. By default, the dates and amounts decide.", optional: true},
 		},
 		prepare: func(v *visit, req proto.Message) error { return v.limitToNamesake(req.(*pb.GrantAllocationRequest)) },
-		done:    "Allocated {amount} to {project}.", next: toProject,
+		done:    "Allocated {amount} to {project}.", answer: grantedAnswer, next: toProject,
 	},
+	"change-allocation-dates": changeAllocationDates,
 	"increase-allocation": {
 		title: "Increase allocation {allocation}", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
-		inputs: []input{ofAllocation, inProject, {field: "add", label: "Amount to add", kind: amountKind}},
+		inputs: []input{ofAllocation, inProject, {field: "add", label: "Amount to add", kind: increaseKind}},
 		done:   "Added {add} to allocation {allocation}.", answer: allocationAnswer, next: toProject,
 	},
 	"reduce-allocation": {
@@ -157,7 +162,7 @@ var allocationActions = map[string]action{
 	"extend-allocation": {
 		title: "Extend allocation {allocation}", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
 		inputs:  []input{ofAllocation, inProject, lastDayInput},
-		current: currentAllocationEnd, prepare: onlyExtend, done: "Allocation {allocation} now lasts until {end}.", next: toProject,
+		current: currentAllocationEnd, prepare: onlyExtend, done: "Allocation {allocation} now lasts until {end}.", answer: warnOfLongExtension, next: toProject,
 	},
 	"renew-allocation": {
 		title: "Renew the allocation of {project}", call: pb.Allocation_Renew_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
@@ -166,7 +171,7 @@ var allocationActions = map[string]action{
 			{field: "start_unix_nanos", label: "First day", help: "In UTC."}, lastDayInput,
 		},
 		initial: renewalDefaults, button: "Renew", done: "Allocated {amount} to {project}, until {end}.", next: toProject,
-		answer: warnOfDebt,
+		answer: renewedAnswer,
 	},
 	"link-allocation": {
 		title: "Change what allocation {allocation} renews", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
@@ -182,9 +187,22 @@ var allocationActions = map[string]action{
 	"cancel-allocation": {
 		title: "Cancel allocation {allocation}", call: pb.Allocation_Cancel_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
 		inputs: []input{ofAllocation, inProject}, button: "Cancel allocation",
-		warning: "What is left returns to the source, and {project} can no longer spend it. Jobs that were already submitted are still paid.",
-		done:    "Cancelled allocation {allocation}.", next: toProject,
+		warning: "This cannot be undone. What is left returns to the source, and {project} can no longer spend it. Jobs that were already submitted are still paid. " +
+			"What it has paid stays paid, and is not deducted from a new allocation. To correct this one, choose Reduce or Change dates instead.",
+		done: "Cancelled allocation {allocation}.", next: toProject,
 	},
+}
+
+// increaseKind is an amount to add. It names the ways to get less.
+var increaseKind = &kind{
+	read: func(v *visit, vs values, typed string) (string, error) {
+		if strings.HasPrefix(typed, "-") {
+			return "", fault.Invalid.New(`the amount must not be negative: an administrator takes money back with "Reduce" beside the allocation. ` +
+				"If you have asked for too much, withdraw that request and ask again")
+		}
+		return amountKind.read(v, vs, typed)
+	},
+	adjust: amountKind.adjust, say: amountKind.say,
 }
 
 func isAllocationAccount(account string) bool {
@@ -218,7 +236,7 @@ func allocationFacts(v *visit, vs values) ([]field, error) {
 	}
 	return []field{
 		{"Project", sayProject(v, vs, a.Project)}, {"Granted", unit.Amount(billing.StandingOf(a).Total, a.Asset)},
-		{"Left", unit.Amount(a.Left, a.Asset)}, {"Last day", lastDay(cmp.Or(a.RenewsUntilUnixNanos, a.EndUnixNanos))},
+		{"Left", unit.Amount(a.Left, a.Asset)}, {"Last day", lastDay(finalEnd(a))}, {"Used", unit.Amount(a.Used, a.Asset)},
 	}, nil
 }
 
@@ -227,7 +245,7 @@ func currentAllocationEnd(v *visit, vs values) (values, error) {
 	if err != nil {
 		return nil, err
 	}
-	return values{"end": dateInput(cmp.Or(a.RenewsUntilUnixNanos, a.EndUnixNanos) - 1)}, nil
+	return values{"end": dateInput(finalEnd(a) - 1)}, nil
 }
 
 // currentPredecessor leaves the form empty for an allocation that renews none, because typing "none" there still
@@ -316,7 +334,7 @@ func onlyExtend(v *visit, m proto.Message) error {
 	if err != nil {
 		return err
 	}
-	if end := cmp.Or(a.RenewsUntilUnixNanos, a.EndUnixNanos); req.EndUnixNanos <= end {
+	if end := finalEnd(a); req.EndUnixNanos <= end {
 		return fault.Invalid.New("the allocation already lasts until %s: choose a later day to extend it", lastDay(end)).With("field", "end")
 	}
 	return nil

@@ -35,8 +35,9 @@ var refundActions = map[string]action{
 			{field: "amount", label: "Amount", help: "The default is all that has not been refunded yet.", kind: amountKind, optional: true},
 			refundReason, refundAccount,
 		},
-		warning: "Without an amount, the whole cost returns to the funds that paid it, and the job is never charged again.",
-		done:    "Refunded the job.", answer: slurmRefundAnswer,
+		warning: "Without an amount, the whole cost returns to the funds that paid it, and the job is never charged again. " +
+			"That cannot be undone, so check that this is the right job. Only a refund with an amount can be taken back.",
+		done: "Refunded the job.", answer: slurmRefundAnswer,
 		next: toSlurmRun,
 	},
 	"undo-slurm-refund": {
@@ -81,10 +82,14 @@ func slurmRunFacts(v *visit, vs values) ([]field, error) {
 	if j.BeforeDiscounts {
 		cost += " before discounts"
 	}
+	refunded := unit.Amount(cmp.Or(j.RefundedPart, "0"), j.Asset)
+	if j.State == "refunded" {
+		refunded = "the whole cost, which cannot be taken back"
+	}
 	return []field{
 		{"Job", cmp.Or(j.Task, j.Id) + " on " + resourceName(j.Resource)}, {"Project", v.titleOf(j.Project)}, {"User", cmp.Or(j.UserNow, j.User)},
 		{"Ended", timeText(j.EndUnixNanos)}, {"Cost", cost},
-		{"Already refunded", unit.Amount(cmp.Or(j.RefundedPart, "0"), j.Asset)},
+		{"Already refunded", refunded},
 	}, nil
 }
 

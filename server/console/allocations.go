@@ -39,6 +39,17 @@ func (v *visit) allocationByID(id string) (*pb.ProjectAllocation, error) {
 	return res.Allocations[0], nil
 }
 
+// allocationFactsWhere names the current and future allocations for which keep is true.
+func (v *visit) allocationFactsWhere(label string, keep func(*pb.ProjectAllocation) bool) (facts []field, _ error) {
+	current, err := fetchAll("allocations", v.allocationsIn(&pb.ListAllocationsRequest{Current: true}))
+	for _, a := range current {
+		if keep(a) {
+			facts = append(facts, field{label, "allocation " + a.Id + " of " + a.Project + ", with " + money(a.Left, a.Asset) + " left"})
+		}
+	}
+	return firstFacts(facts), err
+}
+
 // chartedProjects is how many projects the chart of each asset has.
 const chartedProjects = 10
 
@@ -54,10 +65,14 @@ func fundings(v *visit, year int) ([]*funding, error) {
 		return nil, err
 	}
 	var overdue []*pb.UsageBill
+	var blocked map[string]string
 	counted := isInYear(year)
 	if year == 0 {
 		counted = isInForce
 		if overdue, err = v.overdueBills(""); err != nil {
+			return nil, err
+		}
+		if blocked, err = v.blockedProjects(projects); err != nil {
 			return nil, err
 		}
 	}
@@ -80,6 +95,9 @@ func fundings(v *visit, year int) ([]*funding, error) {
 	now := time.Now()
 	for _, project := range slices.Sorted(maps.Keys(described)) {
 		sums := fundingsOf(described[project], allocationsOf[project], counted, now)
+		if !sums[0].Archived {
+			sums[0].StoppedPayer = blocked[project]
+		}
 		// The list for a year leaves out the projects that had no allocation in that year.
 		if year == 0 || sums[0].Asset != "" {
 			all = append(all, addDebts(sums, billsOf[project])...)

@@ -89,6 +89,8 @@ type claimsPage struct {
 	Slurm     slurmRates
 	Pools     []*pb.RequestPool
 	Failed    list[*pb.FailedUsage]
+	// Corrections are those of earlier months. Prices has this month's.
+	Corrections []pastCorrection
 	// Offer has the price and access for Resource. Offers has the same for each of Resources.
 	Offer     *offer
 	Offers    []*offer
@@ -190,6 +192,9 @@ func (p *claimsPage) addResource(v *visit) (err error) {
 		return err
 	}
 	if p.Prices, err = v.priceListOf(p.Resource); err != nil {
+		return err
+	}
+	if p.Corrections, err = v.pastCorrectionsOf(p.Resource); err != nil && !isHidden(err) {
 		return err
 	}
 	if p.Slurm, err = v.slurmRatesOf(p.Prices); err != nil && !isHidden(err) {

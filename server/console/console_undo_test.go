@@ -239,7 +239,7 @@ func TestAPriceAppliesFromItsFirstDay(t *testing.T) {
 			return admin.saveEdited(admin.get("/do/change-price?resource=/resource/hpc&plan=basic&metric=cpu&asset=EUR"), typed...)
 		}
 		change("price", "100", "from", typedDay(2)).says(t, "It applies from "+shownDay(2))
-		admin.followLabelled(admin.get("/claims/hpc"), `Change the price of cpu"`).says(t, "at once if nothing has used the plan and no later price is scheduled")
+		admin.followLabelled(admin.get("/claims/hpc"), `Change the price of cpu"`).says(t, "at once if nothing has used the price list and no later price is scheduled")
 		prices := change("price", "19")
 		prices.says(t, "It applies from "+shownDay(1), "This price lasts until "+shownDay(2)+", 00:00 UTC, when the scheduled one takes over")
 		admin.saveEdited(admin.followLabelled(prices, "Change the price of cpu from "+shownDay(1)), "price", "10").says(t, "It applies from "+shownDay(1))

@@ -38,7 +38,7 @@ func (f *form) addFirstPreview(v *visit) {
 		shown[c.Name] = c.Value
 	}
 	if res, err := f.firstPreview(v, shown); err == nil {
-		f.Preview = &correctionTable{Summary: correction.Summarize(res)}
+		f.Preview = tableOf(res)
 	}
 }
 
@@ -58,14 +58,46 @@ func (f *form) showPreview(v *visit, req proto.Message) (err error) {
 	if err != nil {
 		return err
 	}
-	f.Preview = &correctionTable{Summary: correction.Summarize(res)}
+	f.Preview = tableOf(res)
 	return f.show(v, http.StatusOK)
 }
 
 // A correctionTable is what the template "correction" shows.
 type correctionTable struct {
 	correction.Summary
-	Advice []string
+	// Totals add up the effects of each kind, if there are several of any. They have no account or project.
+	Totals []correction.Effect
+	Advice []freedAdvice
+}
+
+// freedAdvice says what a refunded allocation can pay now. Address is that of the form that does it, or empty.
+type freedAdvice struct{ Text, Link, Address string }
+
+func tableOf(res correction.Response) *correctionTable {
+	t := &correctionTable{Summary: correction.Summarize(res)}
+	for _, effect := range t.Effects {
+		i := slices.IndexFunc(t.Totals, func(sum correction.Effect) bool { return sum.Kind == effect.Kind && sum.Asset == effect.Asset })
+		if i < 0 {
+			i = len(t.Totals)
+			t.Totals = append(t.Totals, correction.Effect{Kind: effect.Kind, Asset: effect.Asset})
+		}
+		t.Totals[i].Amount = new(total).add(t.Totals[i].Amount, effect.Amount).String()
+	}
+	if len(t.Totals) == len(t.Effects) {
+		t.Totals = nil
+	}
+	return t
+}
+
+func (t *correctionTable) addAdvice(bills []advice.FreedBill) {
+	for _, bill := range bills {
+		shown := freedAdvice{Text: bill.Finding}
+		if bill.Project != "" {
+			shown.Link = "Move paid charges of " + bill.Project + " for " + billRef{bill.Project, bill.Resource, bill.Month}.String()
+			shown.Address = formAddress("move-charges", "project", bill.Project, "resource", resourceName(bill.Resource), "charged-month", bill.Month.Format(monthLayout))
+		}
+		t.Advice = append(t.Advice, shown)
+	}
 }
 
 // correctionCookie carries the table of a correction to the next page, as noticeCookie does a confirmation.
@@ -78,7 +110,8 @@ func (v *visit) rememberCorrection(response proto.Message) {
 	if !isCorrection {
 		return
 	}
-	whole := correctionTable{correction.Summarize(res), advice.FreedAllocations(v.Context(), v, res)}
+	whole := tableOf(res)
+	whole.addAdvice(advice.FreedBills(v.Context(), v, res))
 	encoded, _ := json.Marshal(whole) // it has only strings
 	for rows := 16; len(encoded) > maxCorrectionBytes; rows-- {
 		encoded, _ = json.Marshal(whole.shortened(rows))
@@ -86,11 +119,16 @@ func (v *visit) rememberCorrection(response proto.Message) {
 	v.site.setCookie(v.w, correctionCookie, base64.RawURLEncoding.EncodeToString(encoded), 60)
 }
 
+// keptTotals is how many totals always fit into the cookie.
+const keptTotals = 4
+
 func (t correctionTable) shortened(rows int) (short correctionTable) {
 	short.Effects = t.Effects[:min(rows, len(t.Effects))]
 	short.Advice = t.Advice[:min(rows, len(t.Advice))]
-	omitted := len(t.Effects) + len(t.Advice) - len(short.Effects) - len(short.Advice)
-	short.Incomplete = fmt.Sprintf("Lines that do not fit here: %d. The monthly file has all payments and refunds. %s", omitted, t.Incomplete)
+	// A few totals stay even without any row.
+	short.Totals = t.Totals[:min(rows+keptTotals, len(t.Totals))]
+	const note = "This table shows only %d of the %d changes. The monthly file for the finance office has all payments and refunds. %s"
+	short.Incomplete = fmt.Sprintf(note, len(short.Effects), len(t.Effects), t.Incomplete)
 	return short
 }
 

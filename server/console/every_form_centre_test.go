@@ -39,8 +39,8 @@ var formSamples = map[string]string{
 	"empty-trash.path": "/drive/p/spare", "remove-drive.path": "/drive/p/spare",
 	"first-month": "2000-01", "charged-month": "2000-01", "correct-price.version": "0", "close-account.account": "/account/spare",
 	"freeze-account.account": "/account/spare", "remove-resource.resource": "/resource/spare", "remove-payer.id": "2",
-	"change-account.overdraft": "90,000",
-	"refund-slurm-job.run":     "5000-1", "undo-slurm-refund.run": "5000-1", "request-project.source": "/account/centre/pool/hpc",
+	"change-account.overdraft": "90,000", "change-allocation-dates.end": "2002-12-31",
+	"refund-slurm-job.run": "5000-1", "undo-slurm-refund.run": "5000-1", "request-project.source": "/account/centre/pool/hpc",
 }
 
 // menuTargets finds the entries of the menu.

@@ -30,7 +30,7 @@ var undoneBy = map[string][]string{
 	"disable-user":           {"enable-user"},
 	"freeze-account":         {"unfreeze-account"},
 	"give-credit":            {"undo-credit"},
-	"grant-allocation":       {"increase-allocation", "reduce-allocation", "extend-allocation", "cancel-allocation"},
+	"grant-allocation":       {"increase-allocation", "reduce-allocation", "extend-allocation", "change-allocation-dates", "cancel-allocation"},
 	"grant-permission":       {"revoke-permission"},
 	"grant-role":             {"revoke-role"},
 	"grant-this-role":        {"revoke-role"},

@@ -38,6 +38,8 @@ type funding struct {
 	UsedUpFor string
 	// Owed is what the project cannot pay in the asset, or empty.
 	Owed string
+	// StoppedPayer is "closed" or "frozen" if such an account keeps a payer of the project from paying.
+	StoppedPayer string
 }
 
 func isInForce(a *pb.ProjectAllocation) bool { return a.State == "active" || a.State == "frozen" }
@@ -160,6 +162,8 @@ func (f *funding) Trouble() string {
 	switch {
 	case f.Owed != "":
 		return "in debt"
+	case f.StoppedPayer != "":
+		return "payer " + f.StoppedPayer
 	case f.UsedUp:
 		return "used up"
 	case f.Frozen:
@@ -173,4 +177,4 @@ func (f *funding) Trouble() string {
 }
 
 // troubles lists the results of Trouble, most urgent first.
-var troubles = []string{"in debt", "used up", "frozen", "running out", "ending soon"}
+var troubles = []string{"in debt", "payer closed", "payer frozen", "used up", "frozen", "running out", "ending soon"}

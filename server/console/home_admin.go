@@ -15,6 +15,8 @@ type centreStatus struct {
 	TroubledCount, DebtCount int
 	// Owed has the sum of all debts in each asset.
 	Owed map[string]*total
+	// HasStoppedPayers reports that a project's payer is frozen or closed.
+	HasStoppedPayers bool
 	// Steps is the setup checklist of a new centre.
 	Steps []setupStep
 	// Unhealthy are the members of the cluster that are down or behind.
@@ -33,6 +35,7 @@ func centreStatusOf(v *visit) (*centreStatus, error) {
 			c.Debts = append(c.Debts, f)
 			c.Owed[f.Asset] = cmp.Or(c.Owed[f.Asset], &total{}).add(f.Owed)
 		}
+		c.HasStoppedPayers = c.HasStoppedPayers || f.StoppedPayer != ""
 		if f.Trouble() != "" {
 			c.Troubled = append(c.Troubled, f)
 		}

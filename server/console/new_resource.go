@@ -33,7 +33,7 @@ var newResource = action{
 			}, nil
 		}},
 		{as: "price", label: "Price", help: "Of one core-hour or unit."},
-		{as: "asset", label: "Currency", help: "Such as EUR, or SU for service units.", suggest: suggestAssets, kind: currencyKind},
+		{as: "asset", label: "Currency", help: "Such as EUR, or SU for service units. The accounts that get its name keep this currency, even if you remove the resource.", suggest: suggestAssets, kind: currencyKind},
 		newCurrencyInput,
 		{as: "weight", label: "Slurm's billing for one core", help: "The CPU weight in TRESBillingWeights. The default is 1.", optional: true},
 	},
@@ -44,19 +44,25 @@ var removeResource = action{
 	title: "Remove {resource}", call: pb.Claim_RemoveResource_FullMethodName, allowed: requires("Admin", "resource"), button: "Remove resource",
 	inputs: []input{{field: "path", as: "resource", fixed: true}}, facts: removedResourceFacts,
 	warning: "This cannot be undone. It deletes the resource's prices and quotas, and takes it out of every payer. Its bills stay. " +
-		"A resource that is still in use is not removed.",
+		"Allocations for it do not prevent this, and keep their money until they end or you cancel them.",
 	done: "Removed {resource}.", next: to("/claims/"),
 }
 
-// removedResourceFacts names the pools that applicants could still choose.
+// removedResourceFacts names the allocations for the resource, and the pools that applicants could still choose.
 func removedResourceFacts(v *visit, vs values) (facts []field, _ error) {
 	pools, err := v.poolsFor(vs["resource"])
 	for _, pool := range pools {
 		if slices.Equal(pool.Resources, []string{vs["resource"]}) {
 			facts = append(facts, field{"Pool", pool.Account + " stays. Close it under Accounts, so that applicants cannot choose it."})
+			facts = append(facts, field{"Name", "A new resource with this name must also be in " + pool.Asset + ", and cannot be created once the pool is closed. " +
+				`To charge in another currency, keep the resource and choose "Add a price".`})
 		}
 	}
-	return facts, err
+	if err != nil {
+		return facts, err
+	}
+	allocations, err := v.allocationFactsWhere("Still funded by", func(a *pb.ProjectAllocation) bool { return slices.Contains(a.Resources, vs["resource"]) })
+	return append(facts, allocations...), err
 }
 
 // resourceDefaults proposes a currency that the centre uses or, in an empty centre, to create service units.

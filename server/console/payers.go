@@ -123,7 +123,12 @@ func keepPayersOfSomeResources(v *visit, vs values) (values, error) {
 }
 
 func describePayer(p *pb.Payer) string {
-	text := strings.Join(p.Accounts, ", ") + " for " + resourceNames(p.Resources) + ", from " + day(p.FromUnixNanos)
+	return strings.Join(p.Accounts, ", ") + " for " + describePayerScope(p)
+}
+
+// describePayerScope names a payer's resources and period.
+func describePayerScope(p *pb.Payer) string {
+	text := resourceNames(p.Resources) + ", from " + day(p.FromUnixNanos)
 	if p.UntilUnixNanos != 0 {
 		text += " to " + lastDay(p.UntilUnixNanos)
 	}
@@ -199,7 +204,7 @@ func newPayerAnswer(v *visit, vs values, m proto.Message) (done string, warnings
 	if isBackdated := vs["start"] != "" && res.FromUnixNanos <= time.Now().UnixNano(); isBackdated && len(res.Replaced) > 0 {
 		warnings = append(warnings, `no money has moved: to refund what the old payer has paid for these days, choose "Move paid charges"`)
 	}
-	return done, append(warnings, warnOfUnpriced(res.Payer)...)
+	return done, slices.Concat(warnings, warnOfUnpriced(res.Payer), warnOfRevenueAccounts(res.Payer))
 }
 
 // endedPayerAnswer returns the answer of a form that ends or removes a payer.

@@ -35,11 +35,12 @@ func poolName(policy *pb.RequestPolicy, pool *pb.RequestPool) string {
 	return cmp.Or(strings.Trim(strings.TrimPrefix(pool.Account, policy.Pools), "/"), path.Base(pool.Account))
 }
 
-// limitToNamesake limits an allocation from a pool to the pool's namesake, even if the pool's metadata does not.
+// limitToNamesake limits an allocation from a pool to the pool's namesake, even if the pool's metadata does not. It
+// keeps resources that the user has named.
 func (v *visit) limitToNamesake(grant *pb.GrantAllocationRequest) error {
 	policy, err := v.poolPolicy()
 	pool := offeredPool(policy, grant.GetSource())
-	if pool != nil && resourceNames(pool.Resources) == poolName(policy, pool) {
+	if pool != nil && len(grant.Resources) == 0 && resourceNames(pool.Resources) == poolName(policy, pool) {
 		grant.Resources = pool.Resources
 	}
 	return err

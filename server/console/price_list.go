@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -32,6 +33,38 @@ func (r priceRow) IsFuture() bool {
 // CorrectAddress returns the address of the form that corrects the price.
 func (r priceRow) CorrectAddress() string {
 	return priceRef{resource: r.Plan.Resource, plan: r.Plan.Name, metric: r.Metric.Name, asset: r.Asset, class: r.Class}.correctAddress(r.Plan)
+}
+
+// DiscountsAddress returns the address of the form for the discounts of a future price. It returns "" if the price does
+// not start at midnight, because the form has only days.
+func (r priceRow) DiscountsAddress() string {
+	start := r.Plan.FromUnixNanos
+	if start%calendar.Day != 0 {
+		return ""
+	}
+	return formAddress("set-tiers", "resource", r.Plan.Resource, "plan", r.Plan.Name, "metric", r.Metric.Name, "asset", r.Asset, "from", dateInput(start))
+}
+
+// A pastCorrection is a price that has replaced the listed one in an earlier month.
+type pastCorrection struct{ Month, Plan, Metric, Class, Amount, Asset, Unit string }
+
+// pastCorrectionsOf returns the newest corrections of a resource's prices before this month.
+func (v *visit) pastCorrectionsOf(resource string) (all []pastCorrection, _ error) {
+	versions, err := fetchAll("prices", v.plansOf(resource, ""))
+	seen := make(map[pastCorrection]bool)
+	for _, version := range versions {
+		for _, metric := range version.Metrics {
+			for _, c := range metric.CorrectedPrices {
+				row := pastCorrection{c.Month, version.Name, metric.Name, c.Class, c.Amount, c.Asset, pricing.ChargedUnit(metric)}
+				if c.Month < thisMonth() && !seen[row] {
+					seen[row] = true
+					all = append(all, row)
+				}
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b pastCorrection) int { return cmp.Compare(b.Month, a.Month) })
+	return all[:min(len(all), rows)], err
 }
 
 // priceListOf returns the prices that are in force or announced. It is empty if the user may not see them.

@@ -3,9 +3,12 @@ package console
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/core/calendar"
 	"acquired/fsm/core/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -27,7 +30,7 @@ var setTiers = action{
 		{field: "prices.0.free", label: "Free each month", help: "Such as 0.5 TB or 1000 core-hours.", optional: true},
 	},
 	moreInputs: tierInputs, initial: tierDefaults, facts: tierFacts, complete: completeTiers,
-	send: sendPrice, forApproval: priceForApproval, answer: priceAnswer, next: toResource,
+	send: sendPrice, forApproval: priceForApproval, answer: tiersAnswer, next: toResource,
 }
 
 // tierInputs returns the inputs of the tiers, with a price for each currency of the metric, and those that follow them.
@@ -73,19 +76,65 @@ func tierPriceInput(tier int, asset string) string {
 	return fmt.Sprint("price-", tier+1, "-", asset)
 }
 
+// discountedVersion returns the version whose discounts the form replaces: that of its first day, or else tomorrow's.
+func discountedVersion(v *visit, vs values) (*pb.UsagePlan, error) {
+	start, _ := parseDate(vs["from"], 0) // submitting the form reports a malformed day
+	return priceRefOf(vs).versionAt(v, max(start, calendar.NextDay(time.Now().UnixNano())))
+}
+
+// tierDefaults fills in the stored discounts, so that saving the form keeps those that the user has not edited.
 func tierDefaults(v *visit, vs values) (values, error) {
-	price := priceRefOf(vs)
-	version, err := price.nextVersion(v)
-	if err != nil || !pricing.FindMetric(version, price.metric).Subprojects {
+	version, err := discountedVersion(v, vs)
+	if err != nil {
 		return nil, err
 	}
-	return values{"subprojects": "on"}, nil
+	metric := pricing.FindMetric(version, vs["metric"])
+	stored, _ := tiersAsInputs(metric)
+	if metric.Subprojects {
+		stored["subprojects"] = "on"
+	}
+	return stored, nil
+}
+
+// tiersAsInputs returns a metric's discounts as the form's values, and whether it has inputs for all of them.
+func tiersAsInputs(metric *pb.UsageMetric) (stored values, isComplete bool) {
+	stored, isComplete = values{}, true
+	row := 0
+	for i, tier := range metric.Tiers {
+		bound := tier.UpTo + tier.Above
+		if name := cmp.Or(tier.Unit, metric.Unit); name != "" {
+			bound += " " + name
+		}
+		isFree := isZero(tier.Price) && !slices.ContainsFunc(tier.Prices, func(p *pb.UsagePrice) bool { return !isZero(p.Amount) })
+		switch {
+		case i == 0 && tier.UpTo != "" && isFree:
+			stored["free"] = bound
+		case tier.Above != "" && row < tiersInForm:
+			stored[boundInput(row)] = bound
+			for _, usual := range metric.Prices {
+				amount := tier.Price
+				if at := slices.IndexFunc(tier.Prices, func(p *pb.UsagePrice) bool { return p.Asset == usual.Asset }); at >= 0 {
+					amount = tier.Prices[at].Amount
+				}
+				// The form has one of these inputs, depending on the number of currencies.
+				stored[tierPriceInput(row, "")], stored[tierPriceInput(row, usual.Asset)] = amount, amount
+			}
+			row++
+		default:
+			isComplete = false
+		}
+	}
+	return stored, isComplete
+}
+
+func tiersAnswer(_ *visit, _ values, res proto.Message) (done string, warnings []string) {
+	return describeSaved(res.(*pb.SetPriceResponse), "discounts", "They apply"), nil
 }
 
 // tierFacts shows the discounts of all prices of the metric, because they share its tiers.
 func tierFacts(v *visit, vs values) ([]field, error) {
 	price := priceRefOf(vs)
-	version, err := price.nextVersion(v)
+	version, err := discountedVersion(v, vs)
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +150,9 @@ func tierFacts(v *visit, vs values) ([]field, error) {
 			label += " for the class " + other.Class
 		}
 		facts = append(facts, field{label, cmp.Or(pricing.DescribeTiers(metric, other.Amount, other.Asset), "no discounts")})
+	}
+	if _, isComplete := tiersAsInputs(metric); !isComplete {
+		facts = append(facts, field{"Note", "This form has no fields for some of these tiers, so saving it removes them."})
 	}
 	return facts, nil
 }

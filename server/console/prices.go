@@ -37,7 +37,7 @@ var resourceActions = map[string]action{
 		title: "Add a price for {resource}", call: pb.Usage_SetPrice_FullMethodName, allowed: requires("Admin", "resource"),
 		inputs: []input{
 			ofResource,
-			{field: "plan", label: "Price list (plan)", help: "Such as basic. An existing one keeps its other prices. Once it has been used, it changes tomorrow (UTC)."},
+			{field: "plan", label: "Price list", help: "Such as basic. An existing one keeps its other prices. Once it has been used, it changes tomorrow (UTC)."},
 			{field: "prices.0.metric", label: "Metric", help: "The measure that your own records report, such as seconds. Leave it empty for a queue.", optional: true},
 			{field: "prices.0.function", label: "Counted as", help: "The sum of the records (the default), their monthly maximum, or a level over time, such as stored data or a monthly fee.", choices: []string{"sum", "max", "gauge"}, optional: true},
 			{field: "prices.0.unit", label: "Unit", help: "Such as core-hour, GPU-day, TiB-month or 1000 requests."},
@@ -45,7 +45,7 @@ var resourceActions = map[string]action{
 			{field: "prices.0.round_up", label: "Round up to", help: "A step for each record, such as hour, 15 minutes or 5 TB. Leave it empty to charge the exact quantity.", optional: true},
 			{field: "prices.0.free", label: "Free each month", help: "For each project, such as 0.5 TB or 1000 core-hours.", optional: true},
 			priceInput,
-			{field: "prices.0.asset", label: "Asset", help: "Such as EUR."},
+			{field: "prices.0.asset", label: "Currency", help: "Such as EUR."},
 			{field: "revenue", label: "Revenue account", under: "/account", suggest: suggestNodes("/account", isAllocationAccount)},
 		},
 		prepare: func(_ *visit, req proto.Message) error {
@@ -57,7 +57,7 @@ var resourceActions = map[string]action{
 	"change-price": {
 		title: "Change the price of {metric} in {asset}", call: pb.Usage_SetPrice_FullMethodName, allowed: requires("Admin", "resource"),
 		inputs: changedPriceInputs(
-			input{field: "from_unix_nanos", label: "First day", help: "In UTC. The default is tomorrow, or at once if nothing has used the plan and no later price is scheduled.", optional: true, onlySchedules: true},
+			input{field: "from_unix_nanos", label: "First day", help: "In UTC. The default is tomorrow, or at once if nothing has used the price list and no later price is scheduled.", optional: true, onlySchedules: true},
 		),
 		detour:  correctionDetour,
 		current: currentPrice, facts: planFacts, complete: completePrice,
@@ -78,7 +78,7 @@ var resourceActions = map[string]action{
 		title: "Withdraw future prices of {resource}", call: pb.Usage_WithdrawPlan_FullMethodName, allowed: requires("Admin", "resource"), button: "Withdraw",
 		inputs:  []input{ofResource, {field: "name", as: "plan", fixed: true}, ofVersionStart, shownVersion},
 		current: currentVersion,
-		warning: "All of these prices are withdrawn, and the plan keeps the prices that it has before their first day. Later changes stay.",
+		warning: "All of these prices are withdrawn, and the price list keeps those that it has before their first day. Later changes stay.",
 		detour:  obstacleFinder(obstacleToWithdrawal).detour,
 		facts:   withdrawalFacts, complete: completeWithdrawal, answer: withdrawalAnswer, next: toResource,
 	},
@@ -179,22 +179,26 @@ func blamingPer(call func(*visit, proto.Message) (proto.Message, error)) func(*v
 
 // priceAnswer says when the price applies, and what it charges.
 func priceAnswer(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
-	res := m.(*pb.SetPriceResponse)
+	return describeSaved(m.(*pb.SetPriceResponse), "price", "It applies"), nil
+}
+
+// describeSaved confirms a change of a price or of its discounts. applies starts the sentence about its first day.
+func describeSaved(res *pb.SetPriceResponse, what, applies string) (done string) {
 	if len(res.Prices) == 0 { // the form was submitted again, and the plan has changed since
-		return "Saved the price.", nil
+		return "Saved the " + what + "."
 	}
-	done = "Saved the price of " + res.Prices[0].Metric + "."
+	done = "Saved the " + what + " of " + res.Prices[0].Metric + "."
 	if res.Unchanged {
-		done = "The plan already has this price of " + res.Prices[0].Metric + "."
+		done = "The price list already has the same " + what + " of " + res.Prices[0].Metric + "."
 	}
 	if res.FromUnixNanos > time.Now().UnixNano() {
-		done += " It applies from " + at(res.FromUnixNanos, "2 Jan 2006") + " (UTC)."
+		done += " " + applies + " from " + at(res.FromUnixNanos, "2 Jan 2006") + " (UTC)."
 	}
 	// A later version without a start time has replaced a plan that nothing had used.
 	if res.Version > 1 && res.FromUnixNanos == 0 {
 		done += " It also applies to usage that has not been reported yet."
 	}
-	return done + " " + res.Prices[0].Example + ".", nil
+	return done + " " + res.Prices[0].Example + "."
 }
 
 func (v *visit) failedUsage(resource string) fetchFunc[*pb.FailedUsage] {
@@ -206,9 +210,9 @@ func (v *visit) failedUsage(resource string) fetchFunc[*pb.FailedUsage] {
 
 // failureReasons explain the reasons of failed usage records.
 var failureReasons = map[string]string{
-	"no-project": "The project does not exist.", "old-project": "The usage is older than the project.", "no-plan": "The plan does not exist.",
-	"no-price": "The plan has no price in the payer's asset.", "no-metric": "The plan counts none of its measures.",
+	"no-project": "The project does not exist.", "old-project": "The usage is older than the project.", "no-plan": "The price list does not exist.",
+	"no-price": "The price list has no price in the payer's currency.", "no-metric": "The price list counts none of its measures.",
 	"misspelt": "A measure's name is close to a priced one that is missing. Correct it, and send the record again.",
 	"negative": "It would make a total negative.", "late": "Its month is closed.", "future": "It ends in the future.",
-	"digits": "A measure has too many decimals. Round it, or use a new plan with more digits.", "too-large": "A quantity is too large.",
+	"digits": "A measure has too many decimals. Round it, or use a new price list with more digits.", "too-large": "A quantity is too large.",
 }

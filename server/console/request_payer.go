@@ -1,6 +1,7 @@
 package console
 
 import (
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -23,6 +24,8 @@ func payerHeadline(r *pb.AskedCommand) string {
 		wish = newPayerWish(c, r.Asset)
 	case *pb.ChangePayerRequest:
 		wish = changedPayerWish(c, r.Asset)
+	case *pb.ReassignRequest:
+		wish = movedChargesWish(c)
 	}
 	if wish == "" {
 		return ""
@@ -62,7 +65,7 @@ func newPayerWish(c *pb.SetPayerRequest, asset string) string {
 		parts = append(parts, "beside its other payers")
 	}
 	if c.Replace {
-		parts = append(parts, "even if that drops a last day, shares or a scheduled payer")
+		parts = append(parts, "even if that removes another payer's last day, a split of the costs, or a payer that has not started")
 	}
 	return strings.Join(parts, ", ")
 }
@@ -92,4 +95,17 @@ func changedPayerWish(c *pb.ChangePayerRequest, asset string) string {
 		wish += " with no last day"
 	}
 	return wish
+}
+
+func movedChargesWish(c *pb.ReassignRequest) string {
+	worded := &pb.ReassignRequest{Project: c.Project, Resource: c.Resource, MonthUnixNanos: c.MonthUnixNanos, Reason: c.Reason, RefundTo: c.RefundTo}
+	if c.MonthUnixNanos == 0 || !proto.Equal(c, worded) {
+		return ""
+	}
+	wish := "to move the paid charges of " + c.Project + " for " + resourceName(c.Resource) + " in " + at(c.MonthUnixNanos, "January 2006") +
+		" to the funds that now cover those days"
+	if c.RefundTo != "" {
+		wish += ", with " + c.RefundTo + " as the fallback account"
+	}
+	return wish + ", for the reason " + strconv.Quote(c.Reason)
 }

@@ -47,6 +47,12 @@ type requestPage struct {
 	URL string
 	// Share is set while a request about a share is open.
 	Share requestedShare
+	// Cautions are about the period of a requested allocation, and Others are the project's other open requests for
+	// funds. Both are set while the request is open.
+	Cautions []string
+	Others   []*pb.AskedCommand
+	// Remedies are set once a request for funds is decided.
+	Remedies []remedy
 }
 
 // InWords reports whether the page can collapse the technical summary, which lists paths. An approver always sees the
@@ -94,7 +100,15 @@ func showRequest(v *visit, refused fieldRefusal, typed url.Values) error {
 		return err
 	}
 	page.Asked, page.Approved = v.sayAmount(r, r.Amount), v.sayAmount(r, r.ApprovedAmount)
-	if command, err := r.Message.UnmarshalNew(); err == nil && r.State == "open" {
+	command, unknown := r.Message.UnmarshalNew()
+	if err := page.addRemedies(v, command); err != nil {
+		return err
+	}
+	if unknown == nil && r.State == "open" {
+		page.Cautions = v.warnOfRequestedPeriod(command)
+		if err := page.addOtherRequests(v); err != nil {
+			return err
+		}
 		if err := page.describeMoney(v, command); err != nil {
 			return err
 		}

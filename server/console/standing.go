@@ -25,6 +25,8 @@ type standing struct {
 	// Current are the allocations that have not ended, and Past the others, newest first.
 	Current, Past []allocationView
 	Payers        []payerView
+	// StoppedAccounts are the frozen and closed accounts of Payers.
+	StoppedAccounts accountStates
 	// Alerts are sentences about what stops jobs now, and Notes about what soon may.
 	Alerts, Notes []string
 	// Slurm has the project's account on each cluster.
@@ -83,6 +85,9 @@ func (v *visit) standingOf(p *pb.ProjectDescription) (s standing, err error) {
 	}
 	for _, payer := range payers.GetPayers() {
 		s.Payers = append(s.Payers, payerView{payer})
+	}
+	if s.StoppedAccounts, err = v.stoppedAccountsOf(payers.GetPayers()); err != nil {
+		return s, err
 	}
 	bills, err := v.overdueBills(p.Path)
 	if err != nil {
@@ -143,6 +148,7 @@ func (s *standing) assess(granted []*pb.ProjectAllocation, overdue []*pb.UsageBi
 	if s.Archived() { // it needs no funds for new work
 		return
 	}
+	s.alertOfStoppedPayers()
 	hasPayer := slices.ContainsFunc(s.Payers, func(p payerView) bool { return p.FromUnixNanos <= now.UnixNano() })
 	funds := fundingsOf(s.ProjectDescription, granted, isInForce, now)
 	for _, f := range funds {
@@ -163,7 +169,9 @@ func (s *standing) assess(granted []*pb.ProjectAllocation, overdue []*pb.UsageBi
 func (s standing) Archived() bool { return s.ArchivedUnixNanos != 0 }
 
 // IsSubproject reports whether the project has a parent project, whose funds the members may not be able to see.
-func (s standing) IsSubproject() bool { return strings.Count(s.Path, "/") > 2 }
+func (s standing) IsSubproject() bool { return isSubproject(s.Path) }
+
+func isSubproject(project string) bool { return strings.Count(project, "/") > 2 }
 
 // lastEnd returns 0 if no past allocation has ever been in force.
 func (s *standing) lastEnd() (end int64) {
@@ -186,9 +194,14 @@ func (s *standing) assessFunding(f *funding, hasPayer bool) {
 	case f.RunsOut != 0:
 		s.Notes = append(s.Notes, "At the current rate, the allocated funds in "+f.Asset+" run out on "+day(f.RunsOut)+", before they end.")
 	}
-	if f.Soon {
-		s.Notes = append(s.Notes, "An allocation in "+f.Asset+" ends on "+lastDay(f.Lapses)+", and has not been renewed.")
+	if !f.Soon {
+		return
 	}
+	sequel := "has not been renewed."
+	if start := s.lateRenewalStart(f.Asset, f.Lapses); start != 0 {
+		sequel = "its renewal only begins on " + day(start) + "."
+	}
+	s.Notes = append(s.Notes, "An allocation in "+f.Asset+" ends on "+lastDay(f.Lapses)+", and "+sequel)
 }
 
 func (s *standing) alert(format string, args ...any) {

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"google.golang.org/grpc"
@@ -15,7 +16,7 @@ import (
 
 var statementMailActions = map[string]action{
 	"mail-statements": {
-		title: "Mail statements", call: pb.Usage_CreateStatementMails_FullMethodName, perform: mailStatements,
+		title: "Mail statements", call: pb.Usage_CreateStatementMails_FullMethodName, perform: mailStatements, detour: noMailDetour,
 		intro: "Each project's statement goes to its manager and deputies. Empty statements are not sent.",
 		inputs: []input{
 			{as: "month", label: "Month", help: "It must have closed.", kind: &kind{adjust: showAsMonth}},
@@ -24,6 +25,19 @@ var statementMailActions = map[string]action{
 		initial: func(*visit, values) (values, error) { return values{"month": new(usagePage).LastMonth()}, nil },
 		button:  "Mail the statements", next: to("/usage"),
 	},
+}
+
+// lacksMailServer reports false if the user may not see the destinations.
+func (v *visit) lacksMailServer() bool {
+	res, err := pb.NewNotifyClient(v.Caller).Destinations(v.Context(), &pb.DestinationsRequest{})
+	return err == nil && !slices.ContainsFunc(res.Destinations, func(d *pb.NotificationDestination) bool { return d.Name == "mail" })
+}
+
+func noMailDetour(v *visit, _ values) *detour {
+	if !v.lacksMailServer() {
+		return nil
+	}
+	return &detour{"No mail server is set, so nothing can be mailed until an operator sets one up.", "Download a statement from its project's page", "/projects/"}
 }
 
 func showAsMonth(_ *visit, _ values, c *control) error {

@@ -23,6 +23,7 @@ var functions = template.FuncMap{
 	"field":         fieldOf,
 	"zero":          isZero,
 	"resourcename":  resourceName,
+	"accountname":   func(account string) string { return strings.TrimPrefix(account, "/account/") },
 	"resourcenote":  resourceNote,
 	"claimholder":   claimHolder,
 	"resourcenames": resourceNames,

@@ -261,7 +261,7 @@ const administrator = {
   },
   async 'sets prices'(user) {
     await user.open('Resources', 'cluster', 'Add a price');
-    await user.submit('Save', { Plan: 'basic', Metric: 'gpu', Unit: 'GPU-hour', 'Price of one': '1.20', Asset: 'EUR', Revenue: 'centre/revenue' });
+    await user.submit('Save', { 'Price list': 'basic', Metric: 'gpu', Unit: 'GPU-hour', 'Price of one': '1.20', Currency: 'EUR', Revenue: 'centre/revenue' });
     await user.follow('Change the price of core');
     await user.submit('Save', { 'Price of one': '0.04', 'First day': dateIn(10) });
     await user.sees(/0\.050* EUR per core-hour/, /0\.040* EUR per core-hour/, /1\.20* EUR per GPU-hour/);
@@ -291,10 +291,10 @@ const administrator = {
   },
   async 'handles failed usage records'(user) {
     await user.open('Cluster', '/resource/cluster');
-    await user.sees('The plan does not exist', 'The project does not exist');
+    await user.sees('The price list does not exist', 'The project does not exist');
     await user.follow('Discard mistyped');
     await user.submit('Discard record', { Note: 'sent again with the right plan' });
-    await user.seesNo('The plan does not exist');
+    await user.seesNo('The price list does not exist');
     await user.follow('Retry all');
     await user.submit('Retry');
     await user.seesNo('The project does not exist');
