@@ -137,3 +137,13 @@ func (t Target) changeOfContent(a *Access, p *resolvedPath, s *scope) string {
 func (t Target) predatesContentOf(it *item) bool {
 	return it.written >= t.index || !it.folder && it.id.Index >= t.index
 }
+
+// TrashedSince returns the drive at a path if its trash has an entry that was made at a log index or later, and
+// otherwise "". Like Change, it checks no permissions.
+func TrashedSince(tx *command.Tx, text string, index uint64) path.Path {
+	d, err := findDrive(tx, text)
+	if err != nil || !d.hasTrashedSince(tx, index) {
+		return ""
+	}
+	return d.path
+}

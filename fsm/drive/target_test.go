@@ -173,3 +173,23 @@ func TestRequestsRecordTheirFileAfterAnUpgrade(t *testing.T) {
 	w.wantDecision(untouched, "")
 	w.wantDecision(before, "")
 }
+
+func TestARequestToEmptyTheTrashSparesLaterEntries(t *testing.T) {
+	const hasGrown = "more was moved to the trash"
+	empty := &pb.EmptyTrashRequest{Path: run7}
+	w := newWorldOfFormat(t, 10)
+	w.put(w.rosa, run7+"/thesis", "text")
+	w.does(w.rosa, mkdir(staff), rm(staff))
+	beforeUpgrade := ask(w.rosa, empty)
+	w.Upgrade()
+	refused, approved := ask(w.rosa, empty), ask(w.rosa, empty)
+
+	w.does(w.mia, rm(run7+"/thesis"))
+	w.wantDecision(beforeUpgrade, hasGrown)
+	w.wantDecision(refused, hasGrown)
+	equal(t, "the entries after a refusal", len(trashOf(w.rosa)), 2)
+
+	w.does(w.mia, restore(run7+"/thesis", ""))
+	w.wantDecision(approved, "")
+	equal(t, "the entries after the approval", len(trashOf(w.rosa)), 0)
+}

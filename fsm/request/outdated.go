@@ -227,10 +227,22 @@ func (r *request) outdated(tx *command.Tx, req proto.Message, include, includeFi
 	if change, in := r.file.Change(tx, file, isDestroyed); change != "" && includeFiles(in) {
 		return file + " " + change, in
 	}
+	if in := r.grownTrash(tx, req); in != "" && includeFiles(in) {
+		return "more was moved to the trash of " + string(in) + ", and would be deleted with it", in
+	}
 	if p := r.grownSubtree(tx, req); p != "" {
 		return "something was created below " + string(p) + ", and would be removed with it", p
 	}
 	return "", ""
+}
+
+// grownTrash returns the drive whose trash the command empties, if that has an entry that is newer than the request.
+func (r *request) grownTrash(tx *command.Tx, req proto.Message) path.Path {
+	empty, ok := req.(*pb.EmptyTrashRequest)
+	if !ok || tx.Format < fileTargetFormat || r.targets.index == 0 {
+		return ""
+	}
+	return drive.TrashedSince(tx, empty.Path, r.targets.index)
 }
 
 // grownSubtree returns a directory that the command removes recursively, and in which a node was created after the
