@@ -178,6 +178,10 @@ func (j *record) stop(tx *command.Tx, q *queue, reason string) {
 	}
 }
 
+// endInQueueFormat is the first format in which a job that ends while it waits for another run has no start time.
+// With that of the earlier run, it would seem to have run until its end.
+const endInQueueFormat = 11
+
 // end ends a job with an outcome. Ending an array stops its tasks, and ending a task updates its array.
 func (j *record) end(tx *command.Tx, q *queue, result outcome, reason string) {
 	if j.isArray() {
@@ -186,6 +190,10 @@ func (j *record) end(tx *command.Tx, q *queue, result outcome, reason string) {
 	}
 	category := j.taskCategory()
 	j.parked = false
+	endsInQueue := j.state != running && (result == cancelled || result == expired)
+	if endsInQueue && tx.Format >= endInQueueFormat {
+		j.started = 0
+	}
 	j.finish(tx, q, result, reason)
 	if j.isTask() {
 		j.taskEnded(tx, q, category)

@@ -260,7 +260,7 @@ func (f *Forwarder) await(callCtx, taskCtx context.Context, id string, deadline 
 		if err != nil {
 			return nil, err
 		}
-		if !late && deadline != 0 && j.StartedUnixNanos == 0 {
+		if !late && deadline != 0 && j.StartedUnixNanos == 0 && j.Host == "" {
 			late = time.Now().UnixNano() > deadline
 		}
 		if j.State == "ended" {

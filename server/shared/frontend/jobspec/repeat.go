@@ -39,7 +39,8 @@ func Repeat(old *pb.JobDescription, tasks []uint64, limits Limits) *pb.JobSpec {
 	spec.Size.MemoryMib = cmp.Or(limits.MemoryMiB, spec.Size.MemoryMib)
 	spec.StartByUnixNanos = 0
 	// If the old job started, its dependencies were met. Drop them, because those jobs may have been deleted since.
-	if old.StartedUnixNanos != 0 {
+	// A job that has ended while it waited for another run has a host, but no start time.
+	if old.StartedUnixNanos != 0 || old.Host != "" {
 		spec.After = nil
 	}
 	// Derive the name from the old job, the tasks and the limits. Names are unique, so repeating the call finds
