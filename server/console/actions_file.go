@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -28,25 +30,7 @@ var filePathKind = &kind{say: func(v *visit, _ values, path string) string {
 	return pathInShare(share, path)
 }}
 
-var fileActions = merged(shareActions, moveActions, trashActions, map[string]action{
-	"create-drive": {
-		title: "New drive", call: pb.Drive_Create_FullMethodName,
-		inputs: append(prepayInputs(input{field: "path", label: "Project and name", help: "Such as climate/results.", under: "/drive", creates: true}, true),
-			input{field: "tier", label: "Storage tier", help: "Such as archive. It decides the price. Without one, the default tier is used.", optional: true}),
-		done: "Created {path}.", answer: confirmPrepayment, next: toFile,
-	},
-	"prepay-drive": {
-		title: "Prepay {path}", call: pb.Drive_Change_FullMethodName, allowed: mayInDrive("Admin"), button: "Prepay",
-		intro:  "The drive's size is then fixed until the term ends. Removing the drive releases what is still reserved.",
-		inputs: prepayInputs(ofFile, false),
-		done:   "Prepaid {path}.", answer: confirmPrepayment, next: toFile,
-	},
-	"remove-drive": {
-		title: "Remove the drive {path}", call: pb.Drive_Remove_FullMethodName, allowed: requires("Admin", "path"), button: "Remove drive",
-		inputs:  []input{ofFile},
-		warning: "The drive is removed, with its shares, links and grants. It must be empty, and so must its trash.",
-		done:    "Removed {path}.", next: to("/files/"),
-	},
+var fileActions = merged(shareActions, moveActions, destroyActions, driveActions, map[string]action{
 	"create-folder": {
 		title: "New folder in {path}", call: pb.Drive_Op_FullMethodName,
 		inputs:  []input{{field: "steps.0.mkdir", as: "path", fixed: true, kind: filePathKind}, {field: "steps.1.mkdir", as: "name", label: "Name"}},
@@ -54,7 +38,7 @@ var fileActions = merged(shareActions, moveActions, trashActions, map[string]act
 		done:    "Created the folder {name}.", next: toFile,
 	},
 	"remove-file": {
-		title: "Move to the trash", call: pb.Drive_Op_FullMethodName, facts: fileFacts, button: "Move to the trash",
+		title: "Move to the trash", call: pb.Drive_Op_FullMethodName, facts: removalFacts, button: "Move to the trash",
 		inputs:  []input{{field: "steps.0.remove", as: "path", fixed: true, kind: filePathKind}},
 		warning: "{path} disappears for everybody. It can be restored from the drive's trash until that expires.",
 		done:    "Moved {path} to the trash.", answer: confirmRemoval, next: toFolder,
@@ -67,7 +51,7 @@ var fileActions = merged(shareActions, moveActions, trashActions, map[string]act
 			{field: "steps.0.restore.to", label: "Restore as", help: "If the old name is taken: a new name in the same folder, or a full path. If the folder has moved to another drive: a full path.", kind: restoredPathKind, optional: true},
 			{field: "keep_shares", label: "Switch its public links on again, and keep its shares in another drive"},
 		},
-		send: restoreFile,
+		send: restoreFile, detour: trashedLinkDetour,
 		answer: func(_ *visit, vs values, _ proto.Message) (string, []string) {
 			if vs["to"] == "" {
 				return "", nil
@@ -77,9 +61,9 @@ var fileActions = merged(shareActions, moveActions, trashActions, map[string]act
 		done: "Restored {path}.", next: func(vs values) string { return filePage(parentFolder(cmp.Or(vs["to"], vs["path"]))) },
 	},
 	"restore-version": {
-		title: "Restore version {version} of {path}", call: pb.Drive_Op_FullMethodName, button: "Restore",
+		title: "Restore an older version of {path}", call: pb.Drive_Op_FullMethodName, facts: versionFacts, button: "Restore",
 		inputs: []input{{field: "steps.0.revert.path", fixed: true}, {field: "steps.0.revert.version", fixed: true}},
-		done:   "Restored version {version}. The one that it replaced is kept as an older version.", next: toFile,
+		done:   "Restored the version. The one that it replaced is kept as an older version.", next: toFile,
 	},
 	"lend-key": {
 		title: "S3 credentials for {path}", call: pb.Bucket_Lend_FullMethodName, button: "Get credentials",
@@ -122,6 +106,51 @@ func fileFacts(v *visit, vs values) ([]field, error) {
 	return sizeFacts(file), err
 }
 
+// removalFacts adds the shares and links that stop working in the trash.
+func removalFacts(v *visit, vs values) ([]field, error) {
+	facts, err := fileFacts(v, vs)
+	if err != nil {
+		return facts, err
+	}
+	shares, err := v.sharesAtOrBelow(vs["path"], vs["path"])
+	active := slices.DeleteFunc(shares, func(s *pb.DriveShare) bool { return s.Inactive != "" })
+	for i, s := range active {
+		switch {
+		case i == maxRemainingShares:
+			return append(facts, field{"Stops working", fmt.Sprintf("%d more: see Who has access", len(active)-i)}), err
+		case s.Link:
+			facts = append(facts, field{"Stops working", "the public link to " + s.Path})
+		default:
+			facts = append(facts, field{"Stops working", "the share of " + s.Path + " with " + v.recipientsText(s.With)})
+		}
+	}
+	return facts, err
+}
+
+// sharesAtOrBelow returns the shares of a path and of what is below it, also in the trash, as far as the user may list
+// them. inDrive is any path in their drive.
+func (v *visit) sharesAtOrBelow(inDrive, path string) ([]*pb.DriveShare, error) {
+	drive, err := v.driveOf(inDrive)
+	if drive == nil {
+		return nil, err
+	}
+	shares, _, err := fetchUpTo(maxFetches, v.sharesOf(drive.Path))
+	top := strings.TrimSuffix(path, "/")
+	return slices.DeleteFunc(shares, func(s *pb.DriveShare) bool { return !isAtOrBelow(s.Path, top) }), err
+}
+
+// trashedLinkDetour leads to the form that ends a link of the entry, which has no page of its own in the trash.
+func trashedLinkDetour(v *visit, vs values) *detour {
+	shares, _ := v.sharesAtOrBelow(vs["drive"], vs["path"]) // the API refuses to switch on a link unasked
+	for _, s := range shares {
+		if s.Link && s.Inactive != "" {
+			text := "There is a public link to " + s.Path + ". To restore without it, end it first:"
+			return &detour{text, "Stop sharing", formAddress("end-share", "id", s.Id, "path", vs["drive"]+"/")}
+		}
+	}
+	return nil
+}
+
 func sizeFacts(file *pb.DriveFile) []field {
 	size := field{"Size", textfile.FormatSize(file.GetSize())}
 	if file.GetFolder() {
@@ -158,7 +187,7 @@ func restoreFile(v *visit, req proto.Message) (proto.Message, error) {
 	if isFault && (refusal.Kind == fault.Exists || refusal.Details["reason"] == "folder_moved") {
 		return nil, aboutInput(err, "to")
 	}
-	return res, askToKeepShares(err, "a share or public link would open these files again")
+	return res, askToKeepShares(err, "a share or public link would open these files again", "Shares and links, on the drive's page")
 }
 
 // mayInDrive returns a check for a permission on the drive that contains the form's file. Files are not nodes of the

@@ -70,7 +70,7 @@ var memberActions = map[string]action{
 		title: "Leave {project}", call: pb.Project_RemoveMember_FullMethodName, button: "Leave project",
 		inputs: []input{inProject, ofPrincipal}, facts: sourceFacts, answer: warnOfLeaving,
 		warning: "You will lose access to the project's files and funds, and can no longer submit jobs for it. Only its manager can add you again. " +
-			"Your waiting jobs and open requests for it end, and so do the memberships that you gave yourself in subprojects.",
+			"The shares and public links that you made of its files stop working. Your waiting jobs and open requests for it end, and so do the memberships that you gave yourself in subprojects.",
 		done: "You have left {project}.", next: to("/"),
 	},
 	"revoke-invitation": {

@@ -27,14 +27,15 @@ var moveActions = map[string]action{
 	},
 	"move-file": {
 		title: "Move {path}", call: pb.Drive_Op_FullMethodName, button: "Move",
-		intro: "It keeps its versions. The shares and links of its new folder open it, and those of its old folder no longer do.",
+		intro: "It keeps its versions. The shares and links of its new folder open it, and those of its old folder no longer do. " +
+			"In another drive, everybody who can read that drive can read it.",
 		inputs: []input{
 			movedFile,
-			{field: "steps.0.move.to", as: "folder", label: "To folder", help: "The full path of a folder, in this drive or another one.", kind: destinationKind},
+			{field: "steps.0.move.to", as: "folder", label: "To folder", help: "Such as paper in this drive, or climate/data/paper in any drive.", kind: destinationKind},
 			{field: "keep_shares", label: "In another drive, keep its own shares and public links"},
 		},
 		prepare: prepareMove, send: sendMove("folder"),
-		done: "Moved {path} to {folder}.", next: afterMove,
+		done: "Moved {path} to {folder}.", answer: confirmMove, next: afterMove,
 	},
 }
 
@@ -43,6 +44,18 @@ func afterMove(vs values) string {
 		return toFile(vs)
 	}
 	return filePage(vs["folder"])
+}
+
+// confirmMove offers the way back, and says who can read what has moved to another drive.
+func confirmMove(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
+	former := parentFolder(vs["path"])
+	v.offerUndoForm("move-file", "path", vs["folder"]+strings.TrimPrefix(vs["path"], former), "folder", former)
+	from, _ := v.driveOf(former) // the form has said it too
+	into, _ := v.driveOf(vs["folder"])
+	if into != nil && into.Path != from.GetPath() {
+		warnings = append(warnings, "everybody who can read "+into.Path+" can now read it: see Who has access")
+	}
+	return "", warnings
 }
 
 // moveIn returns the only step of a form's request.
@@ -100,17 +113,18 @@ func sendMove(input string) func(*visit, proto.Message) (proto.Message, error) {
 			return nil, fault.Exists.New("the folder already has something named %s", fault.Quote(fileName(moveIn(req).To))).With("field", input)
 		}
 		err = v.explainLackOfSpace(v.Context(), err, moveIn(req).To, "it")
-		return res, askToKeepShares(err, "a share or public link would still open these files in their new drive")
+		return res, askToKeepShares(err, "a share or public link would still open these files in their new drive", "Who has access")
 	}
 }
 
 // askToKeepShares rewords the refusal of a change that needs the checkbox keep_shares. It returns other errors as they are.
-func askToKeepShares(err error, consequence string) error {
+// listedUnder names the place that has the share.
+func askToKeepShares(err error, consequence, listedUnder string) error {
 	refusal := formRefusal(err)
 	if refusal == nil || refusal.Details["reason"] != "shared" {
 		return err
 	}
-	return fault.Conflict.New("%s: tick this box to keep it, or stop it first under Who has access", consequence).With("field", "keep_shares")
+	return fault.Conflict.New("%s: tick this box to keep it, or stop it first under %s", consequence, listedUnder).With("field", "keep_shares")
 }
 
 // destinationKind is a folder, with a trailing slash. Inside a share, it is written with the share's name.
@@ -121,13 +135,45 @@ var destinationKind = &kind{
 		if below, isInside := strings.CutPrefix(folder, share.GetName()+"/"); share != nil && isInside {
 			return share.Path + "/" + below, nil
 		}
-		return folder, err
+		if err != nil || strings.HasPrefix(folder, "/") || shareID(folder) != "" {
+			return folder, err
+		}
+		return v.findShortFolder(folder, vs["path"])
 	},
 	adjust: func(v *visit, vs values, c *control) (err error) {
 		c.Suggestions, err = v.suggestDestinations(vs["path"])
 		return err
 	},
 	say: filePathKind.say,
+}
+
+// findShortFolder looks for a relative path beside the moved file, at the top of its drive, and below /drive. It refuses
+// one that fits several folders, and returns one that fits none as it is.
+func (v *visit) findShortFolder(short, moved string) (string, error) {
+	drive, err := v.driveOf(moved)
+	if err != nil {
+		return "", err
+	}
+	bases := []string{parentFolder(moved), "/drive/"}
+	if drive != nil && drive.Path+"/" != bases[0] {
+		bases = append(bases, drive.Path+"/")
+	}
+	var found []string
+	for _, base := range bases {
+		folder, err := v.drive.Stat(v.Context(), &pb.StatFileRequest{Path: base + short})
+		if err == nil {
+			found = append(found, folder.Path)
+		} else if !isHidden(err) && !isInvalid(err) {
+			return "", err
+		}
+	}
+	switch len(found) {
+	case 0:
+		return short, nil
+	case 1:
+		return found[0], nil
+	}
+	return "", fault.Invalid.New("this can mean %s: enter the full path", strings.Join(found, " or "))
 }
 
 // suggestDestinations returns the first folders of the drive or share that has a file or folder.

@@ -52,6 +52,7 @@ var shareActions = map[string]action{
 		next:    toAccessPage,
 	},
 	"remove-recipient": removeRecipientAction,
+	"extend-share":     extendShareAction,
 	"adopt-share": {
 		title: "Share again", call: pb.Drive_AdoptShare_FullMethodName, button: "Share again",
 		inputs: []input{{field: "id", fixed: true, kind: endingShareKind}, {as: "path", fixed: true, optional: true}}, facts: shareFacts,
@@ -76,7 +77,7 @@ func toAccessPage(vs values) string {
 
 func separateFolder(v *visit, req proto.Message) (proto.Message, error) {
 	res, err := v.drive.Create(v.once(), req.(*pb.CreateDriveRequest))
-	return res, askToKeepShares(err, "a share or public link would still open these files in their new drive")
+	return res, askToKeepShares(err, "a share or public link would still open these files in their new drive", "Who has access")
 }
 
 // checkRecipients refuses a share without recipients, and a recipient who already has one that lasts as long.
@@ -99,7 +100,7 @@ func checkRecipients(v *visit, m proto.Message) error {
 			continue
 		}
 		if repeated := commonRecipients(req.With, s); len(repeated) > 0 {
-			const format = "this is already shared with %s: to end that earlier, stop it under Who has access and share again"
+			const format = "this is already shared with %s: to end that earlier, choose Change last day under Who has access"
 			refusal := fault.Exists.New(format, v.recipientsText(repeated))
 			if strings.HasPrefix(repeated[0], "/project/") {
 				return refusal.With("field", "projects")
@@ -117,6 +118,13 @@ func confirmShare(v *visit, _ values, res proto.Message) (done string, warnings 
 		working, _, err := v.shares(&pb.DriveSharesRequest{Path: s.Path, Covering: true, Id: s.Id, Principal: recipient})("", 1)
 		if err == nil && len(working) == 0 { // a directory of users is an error
 			warnings = append(warnings, "the share does not work for "+v.nameOf(recipient)+": see Who has access")
+		}
+	}
+	covering, _ := v.sharesCovering(s.Path) // Who has access reports an error
+	for _, other := range covering {
+		if repeated := commonRecipients(s.With, other); other.Id != s.Id && other.Path == s.Path && len(repeated) > 0 {
+			warnings = append(warnings, "an earlier share with "+v.recipientsText(repeated)+" stays as well: to end the access, stop both under Who has access")
+			break
 		}
 	}
 	return "Shared with " + v.recipientsText(s.With) + ".", warnings

@@ -108,7 +108,7 @@ func TestOnlyLostFilesMarkAJob(t *testing.T) {
 		array, task := s.start(&pb.JobSpec{Name: "sweep", Array: "7-9"})
 		s.mia.get("/jobs/"+array).says(t, "!files not stored")
 		s.complete(task, `acquired: "out/pipe" was not stored: it is not a regular file of the job's user`+"\n")
-		s.mia.get("/jobs/"+array).says(t, "sweep ready files not stored", `Task 7: "out/pipe" was not stored`)
+		s.mia.get("/jobs/"+array).says(t, "sweep queued files not stored", `Task 7: "out/pipe" was not stored`)
 	})
 }
 

@@ -36,6 +36,7 @@ var formSamples = map[string]string{
 	"unarchive-project.project": "/project/old", "archive-project.project": "/project/old", "renew-allocation.end": "2005-12-31",
 	"summary": "We worked.", "project_review_months": "6", "mail-statements.month": "1999-10",
 	"rename-file.path": "/drive/p/d/misnamed.txt", "move-file.path": "/drive/p/d/misplaced.txt", "folder": "/drive/p/d/sorted/",
+	"resize-drive.path": "/drive/p/d", "resize-drive.size_bytes": "1 GiB",
 	"empty-trash.path": "/drive/p/spare", "remove-drive.path": "/drive/p/spare",
 	"first-month": "2000-01", "charged-month": "2000-01", "correct-price.version": "0", "close-account.account": "/account/spare",
 	"freeze-account.account": "/account/spare", "remove-resource.resource": "/resource/spare", "remove-payer.id": "2",

@@ -53,9 +53,11 @@ var formsThatLoseNothing = map[string][]string{
 	"it removes what it names, in whatever state that is": {
 		"revoke-role", "revoke-access-key", "remove-ssh-key", "revoke-invitation", "revoke-permission", "remove-denial", "end-share",
 		"remove-file", "remove-caps", "cancel-job", "cancel-allocation", "discard-usage", "leave-project", "end-logins", "log-out-user", "reset-two-factor",
-		"remove-recipient", "empty-trash", "remove-drive",
+		"remove-recipient", "remove-drive", "remove-from-trash", "remove-version", "extend-share",
 		"remove-payer", "remove-resource", "close-account",
 	},
+	"it is refused if the trash has grown: see TestEmptyingSparesWhatWasTrashedLater": {"empty-trash"},
+	"it needs a size with a unit: see TestAFixedSizeIsShownAndChanged":                {"resize-drive"},
 	"it switches one thing on or off": {
 		"add-deputy", "remove-deputy", "archive-project", "unarchive-project", "disable-user", "freeze-account", "unfreeze-account",
 	},

@@ -145,6 +145,7 @@ var notEditForms = map[string]string{
 	"set-quota":           "change-quota edits one",
 	"set-tiers":           "it shows the stored discounts, and says that it replaces them",
 	"prepay-drive":        "it buys another term",
+	"resize-drive":        "it shows the stored size, and requires a new one",
 
 	"ask-for-project-review": "it sets a new deadline",
 	"waive-project-review":   "it takes only a note",

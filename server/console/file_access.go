@@ -37,6 +37,8 @@ type fileAccess struct {
 	TooLarge bool
 	// Denied are the principals that no membership, grant or share lets read the drive.
 	Denied []string
+	// Denials are all that apply to the drive, of any operation.
+	Denials []permissionRow
 }
 
 // personRow is a principal with access to a whole drive.
@@ -85,10 +87,16 @@ func showFileAccess(v *visit) error {
 	if page.Denied, err = v.deniedPrincipals(page.Drive.Path, "Read"); err != nil {
 		return err
 	}
-	if err := cmp.Or(page.fetchShares(v), page.fetchInside(v), page.fetchPeople(v)); err != nil {
+	if err := cmp.Or(page.fetchShares(v), page.fetchInside(v), page.fetchPeople(v), page.fetchDenials(v)); err != nil {
 		return err
 	}
 	return v.show("file_access", "Who has access to "+file.Name, "", page)
+}
+
+func (p *fileAccess) fetchDenials(v *visit) error {
+	entries, err := v.entriesOn(p.Drive.Path)
+	p.Denials = permissionRows(slices.DeleteFunc(entries, func(e *pb.PermissionEntry) bool { return !e.Denied }))
+	return err
 }
 
 func (p *fileAccess) fetchShares(v *visit) (err error) {

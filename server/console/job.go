@@ -37,12 +37,18 @@ type jobPage struct {
 // HasExitStatus reports whether there is an exit status to show. There is none for an array, or for a job that ended
 // before its command exited.
 func (p jobPage) HasExitStatus() bool {
-	return p.Tasks == nil && (p.Exit != 0 || p.Outcome == "succeeded")
+	return p.Tasks == nil && !endedBeforeRerun(p.JobDescription) && (p.Exit != 0 || p.Outcome == "succeeded")
 }
 
-// RunMark follows the facts about a run if the job waits for another one.
+// endedBeforeRerun reports whether a job has run, was queued again, and then was cancelled or expired in the queue.
+func endedBeforeRerun(j *pb.JobDescription) bool {
+	hasRun := j.Host != "" || j.Worker != ""
+	return j.State == "ended" && j.StartedUnixNanos == 0 && hasRun
+}
+
+// RunMark follows the facts about a run if the job was queued for another one.
 func (p jobPage) RunMark() string {
-	if p.Tasks == nil && (p.State == "waiting" || p.State == "ready") {
+	if p.Tasks == nil && (p.State == "waiting" || p.State == "ready" || endedBeforeRerun(p.JobDescription)) {
 		return " (earlier run)"
 	}
 	return ""
@@ -57,7 +63,15 @@ func shownJobState(j *pb.JobDescription) string {
 	if j.GetDiscardUnixNanos() != 0 {
 		return "stuck"
 	}
-	return cmp.Or(j.GetOutcome(), j.GetState())
+	return cmp.Or(j.GetOutcome(), jobStateWord(j.GetState()))
+}
+
+// jobStateWord returns a state of the API as pages call it.
+func jobStateWord(state string) string {
+	if state == "ready" {
+		return "queued"
+	}
+	return state
 }
 
 type failedTask struct {

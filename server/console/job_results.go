@@ -32,7 +32,7 @@ type resultFile struct {
 // taskNumber is empty unless the job is a task.
 func (v *visit) resultsOf(j *pb.JobDescription, taskNumber string) (*jobResults, error) {
 	path := j.GetSpec().GetOutput()
-	if path == "" || j.StartedUnixNanos == 0 {
+	if path == "" || j.StartedUnixNanos == 0 && !endedBeforeRerun(j) {
 		return nil, nil
 	}
 	if taskNumber != "" {
@@ -51,7 +51,9 @@ func (v *visit) resultsOf(j *pb.JobDescription, taskNumber string) (*jobResults,
 	}
 	var files []resultFile
 	for _, entry := range entries {
-		if !entry.Folder {
+		// Without the times of the run, only their origin tells its results from the folder's other files.
+		isForeign := endedBeforeRerun(j) && entry.GetJob() != j.Id
+		if !entry.Folder && !isForeign {
 			files = append(files, resultFile{DriveFile: entry, Name: strings.TrimPrefix(entry.Path, folder.Path), When: storedWhen(entry, j)})
 		}
 	}

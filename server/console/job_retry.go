@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/core/unit"
+	jobfsm "acquired/fsm/job"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/shared/frontend/jobspec"
@@ -21,6 +22,8 @@ import (
 
 var retryJob = action{
 	title: "Run job {id} again", call: pb.Job_Retry_FullMethodName, button: "Retry job",
+	intro: "Without a new limit, this reuses the job: its id stays, and the next run replaces its outcome and its output. " +
+		"Either way, results go to the same folder, where they replace files of the same name.",
 	inputs: []input{ofJob}, moreInputs: offerOtherLimits, facts: retryFacts, previewsFacts: true,
 	prepare: retryTasks, send: sendRetry, forApproval: retryForApproval,
 	done: "The job is queued again.", answer: retryJobAnswer, next: toJob, nextAfter: repeatingJobPage,
@@ -34,7 +37,7 @@ func offerOtherLimits(v *visit) ([]input, error) {
 		return nil, nil
 	}
 	return []input{
-		{as: "time", label: "New time limit", help: "Such as 90m, 12h or 1:30:00. With a new limit, a new job is submitted.", optional: true},
+		{as: "time", label: "New time limit", help: "Such as 90m, 12h, 1:30:00 or 2-00:00:00. With a new limit, a new job is submitted.", optional: true},
 		{as: "memory", label: "New memory", help: "Such as 512 MiB or 8 GiB.", optional: true},
 	}, nil
 }
@@ -58,13 +61,26 @@ func (v *visit) typedLimits() (limits jobspec.Limits, err error) {
 	return limits, nil
 }
 
-// clockForm is a duration as clockText writes it.
-var clockForm = regexp.MustCompile(`^(\d+):([0-5]\d):([0-5]\d)$`)
+// clockForm is a duration as clockText writes it, and daysForm one with days as Slurm writes it.
+var (
+	clockForm = regexp.MustCompile(`^(\d+):([0-5]\d):([0-5]\d)$`)
+	daysForm  = regexp.MustCompile(`^(\d{1,4})-(\d\d?:[0-5]\d:[0-5]\d)$`)
+)
 
 func parseTimeLimit(text string) (seconds uint64, _ error) {
-	limit, err := time.ParseDuration(clockForm.ReplaceAllString(text, "${1}h${2}m${3}s"))
+	const oneDay = 24 * time.Hour
+	days, rest := 0, text
+	if parts := daysForm.FindStringSubmatch(text); parts != nil {
+		days, _ = strconv.Atoi(parts[1]) // it has at most four digits
+		rest = parts[2]
+	}
+	limit, err := time.ParseDuration(clockForm.ReplaceAllString(rest, "${1}h${2}m${3}s"))
+	limit += time.Duration(days) * oneDay
 	if err != nil || limit <= 0 || limit%time.Second != 0 {
 		return 0, fault.Invalid.New("%s is not a time limit such as 90m, 12h or 1:30:00", fault.Quote(text))
+	}
+	if longest := time.Duration(jobfsm.MaxTime); limit > longest {
+		return 0, fault.Invalid.New("a time limit can be at most %d days", int(longest/oneDay))
 	}
 	return uint64(limit / time.Second), nil
 }

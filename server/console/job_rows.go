@@ -57,10 +57,18 @@ var slurmReasons = map[string]string{
 	"Reservation":              "Its reservation has not begun",
 }
 
+// shortageAdvice is the next step for a job that waits for money, by what it is short of.
+var shortageAdvice = map[string]string{
+	"project": "Shorten the limit with scontrol update, or ask the project's manager to request more funds.",
+	"member":  "Shorten the limit with scontrol update, or ask the project's manager to raise the cap.",
+}
+
 // whySlurmJob returns the job's note as a sentence. For a waiting job without a note, it explains Slurm's reason.
 func whySlurmJob(j *pb.SlurmJob) string {
 	code, _, _ := strings.Cut(j.SlurmReason, ",")
 	switch {
+	case j.Note != "" && shortageAdvice[j.ShortOf] != "":
+		return sentence(j.Note) + " " + shortageAdvice[j.ShortOf]
 	case j.Note != "" || j.State != "waiting":
 		return sentence(j.Note)
 	case code == "" || code == "None":

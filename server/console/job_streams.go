@@ -29,7 +29,7 @@ type jobStream struct {
 
 func (v *visit) streamsOf(j *pb.JobDescription) (streams jobStreams, err error) {
 	// A run that was lost reports nothing, and an expired job did not get its next run.
-	streams.FromEarlierRun = j.State != "ended" || j.Reason == "lost" || j.Outcome == "expired"
+	streams.FromEarlierRun = j.State != "ended" || j.Reason == "lost" || j.Outcome == "expired" || endedBeforeRerun(j)
 	streams.Stdout = jobStream{Name: "standard output", Tail: j.Output, FromEarlierRun: streams.FromEarlierRun}
 	streams.Stderr = jobStream{Name: "standard error", Tail: j.Tail, FromEarlierRun: streams.FromEarlierRun}
 	if err := streams.Stdout.findWhole(v, j, path.Base(j.Log)); err != nil {

@@ -11,46 +11,50 @@ import (
 
 // A request names a file by its path and a share by its id. This file tells the approver what those stand for now.
 
-// requestedShare describes what an open request would share, or the share that it would change.
-type requestedShare struct {
+// requestedFiles describes what an open request would share or delete, or the share that it would change.
+type requestedFiles struct {
 	// Path is set for a new share, if the user can open it.
-	Path    string
-	Facts   []field
-	Caution string
+	Path string
+	// IsPinned reports that the new share is of one version.
+	IsPinned bool
+	Facts    []field
+	Caution  string
 }
 
 // maxUploadCheckFetches limits the pages of a folder's files that are checked for later uploads.
 const maxUploadCheckFetches = 10
 
-// describeShare fills in p.Share if the command is about a share.
-func (p *requestPage) describeShare(v *visit, command proto.Message) (err error) {
+// describeFiles fills in p.Files if the command is about a share, or deletes files.
+func (p *requestPage) describeFiles(v *visit, command proto.Message) (err error) {
 	switch c := command.(type) {
 	case *pb.CreateShareRequest:
-		p.Share, err = v.describeNewShare(c, p.AskedUnixNanos)
+		p.Files, err = v.describeNewShare(c, p.AskedUnixNanos)
 	case *pb.EndShareRequest:
-		p.Share, err = v.describeExistingShare(c.Id)
+		p.Files, err = v.describeExistingShare(c.Id)
 	case *pb.RenewShareRequest:
-		p.Share, err = v.describeExistingShare(c.Id)
+		p.Files, err = v.describeExistingShare(c.Id)
 	case *pb.AdoptShareRequest:
-		p.Share, err = v.describeExistingShare(c.Id)
+		p.Files, err = v.describeExistingShare(c.Id)
+	default:
+		p.Files, err = v.describeDeletion(command)
 	}
 	if isHidden(err) || isInvalid(err) {
-		p.Share.Caution = "You cannot see what this request is about."
+		p.Files.Caution = "You cannot see what this request is about."
 		return nil
 	}
 	return err
 }
 
-func (v *visit) describeNewShare(req *pb.CreateShareRequest, askedAt int64) (requestedShare, error) {
+func (v *visit) describeNewShare(req *pb.CreateShareRequest, askedAt int64) (requestedFiles, error) {
 	file, err := v.drive.Stat(v.Context(), &pb.StatFileRequest{Path: req.Path, Version: req.Version})
 	if errors.Is(err, fault.NotFound) {
-		return requestedShare{Caution: "Nothing is at " + req.Path + " now, or you cannot see it."}, nil
+		return requestedFiles{Caution: "Nothing is at " + req.Path + " now, or you cannot see it."}, nil
 	}
 	if err != nil {
-		return requestedShare{}, err
+		return requestedFiles{}, err
 	}
 	caution, err := v.laterUploadCaution(file, askedAt)
-	return requestedShare{Path: file.Path, Facts: sizeFacts(file), Caution: caution}, err
+	return requestedFiles{Path: file.Path, IsPinned: req.Version != "", Facts: sizeFacts(file), Caution: caution}, err
 }
 
 // laterUploadCaution names a file at or below top that is newer than the request, or returns "". The API does not say
@@ -76,22 +80,39 @@ func (v *visit) laterUploadCaution(top *pb.DriveFile, askedAt int64) (string, er
 }
 
 // describeExistingShare searches the user's drives, because the API lists shares only by drive.
-func (v *visit) describeExistingShare(id string) (requestedShare, error) {
+func (v *visit) describeExistingShare(id string) (requestedFiles, error) {
 	if v.shareIsGone(id) {
-		return requestedShare{Caution: shareHasEnded}, nil
+		return requestedFiles{Caution: shareHasEnded}, nil
 	}
 	drives, _, err := v.drivesUnder("")("", maxItems)
 	if err != nil {
-		return requestedShare{}, err
+		return requestedFiles{}, err
 	}
 	for _, drive := range drives {
 		s, err := v.findShare(drive.Path, id)
 		if s != nil {
-			return requestedShare{Facts: v.factsOfShare(s)}, nil
+			return requestedFiles{Facts: v.factsOfShare(s)}, nil
 		}
 		if err != nil && !isHidden(err) {
-			return requestedShare{}, err
+			return requestedFiles{}, err
 		}
 	}
-	return requestedShare{Caution: "This page cannot show the share. Look for it on the page of its drive."}, nil
+	return requestedFiles{Caution: "This page cannot show the share. Look for it on the page of its drive."}, nil
+}
+
+// linkHeadline says in full what a request for a plain public link asks for. It returns "" for any other request.
+func linkHeadline(r *pb.AskedCommand) string {
+	var req pb.CreateShareRequest
+	if r.Message.UnmarshalTo(&req) != nil {
+		return ""
+	}
+	plain := &pb.CreateShareRequest{Path: req.Path, Link: true, ExpiresUnixNanos: req.ExpiresUnixNanos}
+	if !proto.Equal(&req, plain) {
+		return ""
+	}
+	headline := r.AskerName + " asks for a public link to " + req.Path
+	if req.ExpiresUnixNanos != 0 {
+		headline += ", until " + accessEnd(req.ExpiresUnixNanos)
+	}
+	return headline
 }

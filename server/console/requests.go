@@ -45,14 +45,14 @@ type requestPage struct {
 	Asked, Approved string
 	// URL is that of an approved public link.
 	URL string
-	// Share is set while a request about a share is open.
-	Share requestedShare
+	// Files is set while a request that shares or deletes files is open.
+	Files requestedFiles
 }
 
 // InWords reports whether the page can collapse the technical summary, which lists paths. An approver always sees the
 // summary, unless the headline and the list of changes describe everything that the command does.
 func (p requestPage) InWords() bool {
-	if payerHeadline(p.AskedCommand) != "" {
+	if payerHeadline(p.AskedCommand) != "" || linkHeadline(p.AskedCommand) != "" {
 		return true
 	}
 	complete := p.Command == "project.create" || strings.HasPrefix(p.Command, "allocation.")
@@ -99,7 +99,7 @@ func showRequest(v *visit, refused fieldRefusal, typed url.Values) error {
 			return err
 		}
 		page.describeDebt(v, command)
-		if err := page.describeShare(v, command); err != nil {
+		if err := page.describeFiles(v, command); err != nil {
 			return err
 		}
 		if err := page.warnOfDepartment(v, command); err != nil {

@@ -10,19 +10,75 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// The recipients of a share cannot be changed. To stop sharing with one of them, a transaction replaces the share by one
-// for the others.
+// A share cannot be changed. To stop sharing with one recipient or to change the last day, a transaction replaces the
+// share by another.
 
-// isReplaceable reports whether a share has several recipients, and a copy would give them exactly what they have now.
-func isReplaceable(s *pb.DriveShare) bool {
+// isReplaceable reports whether a share has several recipients, and can be copied.
+func isReplaceable(s *pb.DriveShare) bool { return len(s.With) > 1 && isCopyable(s) }
+
+// isCopyable reports whether a copy of a share would give its recipients exactly what they have now.
+func isCopyable(s *pb.DriveShare) bool {
 	worksFully := s.Inactive == "" && len(s.Suspended) == 0
 	isKnownFully := shareID(s.Path) == "" && !slices.ContainsFunc(s.With, isHiddenName)
-	return len(s.With) > 1 && worksFully && isKnownFully
+	return len(s.With) > 0 && worksFully && isKnownFully
 }
 
 // canStopForOne reports whether to offer the user that for a share. The API still decides.
 func (v *visit) canStopForOne(s *pb.DriveShare, administersDrive bool) bool {
 	return isReplaceable(s) && (administersDrive || slices.Contains(s.Backers, v.Me.Principal))
+}
+
+// canChangeLastDay is like canStopForOne. A link is left out, because its copy would have another URL.
+func (v *visit) canChangeLastDay(s *pb.DriveShare, administersDrive bool) bool {
+	return isCopyable(s) && (administersDrive || slices.Contains(s.Backers, v.Me.Principal))
+}
+
+var extendShareAction = action{
+	title: "Change the last day of a share", call: pb.Drive_Share_FullMethodName, button: "Change last day",
+	intro:  "The recipients get a new share from you, so their bookmarks and mounts of it stop working. They find it under Shared with you.",
+	inputs: []input{{as: "id", fixed: true}, {as: "path", fixed: true}, expiry},
+	facts:  shareFacts, initial: lastDayOfShare, perform: extendShare, next: toAccessPage,
+}
+
+func lastDayOfShare(v *visit, vs values) (values, error) {
+	s, _, err := v.shareToEnd(vs["path"], vs["id"])
+	if s.GetExpiresUnixNanos() == 0 {
+		return nil, err
+	}
+	return values{"expires": dateInput(s.ExpiresUnixNanos - 1)}, nil
+}
+
+func extendShare(v *visit, vs values, req proto.Message) (confirmation, error) {
+	old, _, err := v.shareToEnd(vs["path"], vs["id"])
+	if err != nil {
+		return confirmation{}, err
+	}
+	if old == nil || !isCopyable(old) {
+		return confirmation{}, outdated(shareHasChanged)
+	}
+	end := req.(*pb.CreateShareRequest).ExpiresUnixNanos
+	if end == old.ExpiresUnixNanos {
+		return confirmation{done: "Nothing was changed."}, nil
+	}
+	if err := v.replaceShare(old, old.With, end); err != nil {
+		return confirmation{}, err
+	}
+	if end == 0 {
+		return confirmation{done: "The share now lasts until you end it."}, nil
+	}
+	return confirmation{done: "The share now lasts until " + accessEnd(end) + "."}, nil
+}
+
+const shareHasChanged = "this share has changed or ended, or you cannot see it: look at Who has access again"
+
+// replaceShare ends a share and creates its copy with the given recipients and end, or does neither.
+func (v *visit) replaceShare(old *pb.DriveShare, with []string, end int64) error {
+	tx := client.NewTransaction(v.Caller)
+	_, _ = tx.Drive.EndShare(v.Context(), &pb.EndShareRequest{Id: old.Id}) // commit reports the errors of steps
+	_, _ = tx.Drive.Share(v.Context(), &pb.CreateShareRequest{
+		Path: old.Path, Version: old.Version, Permissions: old.Permissions, ExpiresUnixNanos: end, With: with,
+	})
+	return v.commit(tx)
 }
 
 var removeRecipientAction = action{
@@ -47,7 +103,7 @@ func (v *visit) recipientRemoval(vs values) (removal recipientRemoval, err error
 		return removal, err
 	}
 	if !slices.Contains(removal.share.GetWith(), removal.recipient) || !isReplaceable(removal.share) {
-		return removal, outdated("this share has changed or ended, or you cannot see it: look at Who has access again")
+		return removal, outdated(shareHasChanged)
 	}
 	removal.others = slices.DeleteFunc(slices.Clone(removal.share.With), func(name string) bool { return name == removal.recipient })
 	return removal, nil
@@ -74,18 +130,13 @@ func wholeShareDetour(v *visit, vs values) *detour {
 	return &detour{text, "Stop sharing with all of them", formAddress("end-share", "id", removal.share.Id, "path", vs["path"])}
 }
 
-func removeRecipient(v *visit, vs values, req proto.Message) (confirmation, error) {
+func removeRecipient(v *visit, vs values, _ proto.Message) (confirmation, error) {
 	removal, err := v.recipientRemoval(vs)
 	if err != nil {
 		return confirmation{}, err
 	}
 	old := removal.share
-	tx := client.NewTransaction(v.Caller)
-	_, _ = tx.Drive.EndShare(v.Context(), req.(*pb.EndShareRequest)) // commit reports the errors of steps
-	_, _ = tx.Drive.Share(v.Context(), &pb.CreateShareRequest{
-		Path: old.Path, Version: old.Version, Permissions: old.Permissions, ExpiresUnixNanos: old.ExpiresUnixNanos, With: removal.others,
-	})
-	if err := v.commit(tx); err != nil {
+	if err := v.replaceShare(old, removal.others, old.ExpiresUnixNanos); err != nil {
 		return confirmation{}, err
 	}
 	return confirmation{

@@ -128,6 +128,8 @@ type shareRow struct {
 	End offeredAction
 	// Adoption is the address of the form that makes an inactive share work again, or empty.
 	Adoption string
+	// Extension is the address of the form that changes the last day, or empty.
+	Extension string
 }
 
 // inactiveWords replace those of the API's reasons that need the glossary.
@@ -164,6 +166,9 @@ func (v *visit) shareRows(fetch fetchFunc[*pb.DriveShare], page string, administ
 			}
 			if s.Inactive == person.NoBacker {
 				row.Adoption = formAddress("adopt-share", "id", s.Id, "path", page)
+			}
+			if v.canChangeLastDay(s, administersDrive) {
+				row.Extension = formAddress("extend-share", "id", s.Id, "path", page)
 			}
 			if !v.canStopForOne(s, administersDrive) {
 				all = append(all, row)

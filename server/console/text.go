@@ -35,6 +35,7 @@ var functions = template.FuncMap{
 	"do":            formAddress,
 	"address":       address,
 	"file":          filePage,
+	"jobstate":      jobStateWord,
 	"plainlog":      plainLog,
 	"accessend":     accessEnd,
 	"filename":      fileName,
@@ -79,7 +80,7 @@ func day(nanos int64) string { return at(nanos, dayLayout) }
 
 // about returns a request's headline, or else the first line of its summary and how many more there are.
 func about(r *pb.AskedCommand) string {
-	if headline := cmp.Or(payerHeadline(r), r.Headline); headline != "" {
+	if headline := cmp.Or(payerHeadline(r), linkHeadline(r), r.Headline); headline != "" {
 		return headline
 	}
 	switch len(r.Summary) {

@@ -10,7 +10,6 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/shared/textfile"
 )
 
 // This file has the page of a drive's trash, and moves files there and back.
@@ -59,28 +58,13 @@ func showTrash(v *visit) error {
 	return v.show("trash", "Trash of "+fileName(top), "", page)
 }
 
-var trashActions = map[string]action{
-	"empty-trash": {
-		title: "Empty the trash of {path}", call: pb.Drive_EmptyTrash_FullMethodName, allowed: requires("Admin", "path"), button: "Empty the trash",
-		inputs: []input{ofFile}, facts: trashFacts,
-		warning: "Everything in the trash is deleted, whoever moved it there, and its space is freed. This cannot be undone.",
-		done:    "Emptied the trash.", next: func(vs values) string { return trashPage(vs["path"]) },
-	},
-}
-
-func trashFacts(v *visit, vs values) ([]field, error) {
-	drive, err := v.drive.Describe(v.Context(), &pb.DrivePathRequest{Path: vs["path"]})
-	if err != nil {
-		return nil, err
-	}
-	return []field{{"Size", textfile.FormatSize(drive.TrashBytes)}}, nil
-}
-
 // undoCookie carries an undo to the next page, as noticeCookie does the confirmation beside which it is shown.
 const undoCookie = "acquired-undo"
 
-// undo offers to restore what was just moved to the trash.
+// undo offers to restore what was just moved to the trash, or to take back another change of a file.
 type undo struct {
+	// Form is the address of the form that takes back another change. The other fields are then empty.
+	Form  string
 	Drive string
 	// Entries are the ids in the drive's trash, separated by commas.
 	Entries string
@@ -99,13 +83,27 @@ func (v *visit) offerUndo(folder string, removed *pb.DriveOpResponse) {
 	}
 }
 
-// takeUndo returns what offerUndo stored for this page, or nil, and deletes its cookie.
+// maxUndoBytes keeps undoCookie within the size that browsers accept.
+const maxUndoBytes = 3500
+
+// offerUndoForm adds an Undo link to a confirmation. It leads to a form with pairs of input names and values.
+func (v *visit) offerUndoForm(name string, pairs ...string) {
+	offer := url.Values{"form": {strings.TrimPrefix(formAddress(name, pairs...), "/do/")}}.Encode()
+	if len(offer) <= maxUndoBytes {
+		v.site.setCookie(v.w, undoCookie, offer, 60)
+	}
+}
+
+// takeUndo returns what offerUndo or offerUndoForm stored for this page, or nil, and deletes its cookie.
 func (v *visit) takeUndo() *undo {
 	offer, _ := url.ParseQuery(v.site.cookie(v.Request, undoCookie))
 	if len(offer) == 0 {
 		return nil
 	}
 	v.site.setCookie(v.w, undoCookie, "", -1)
+	if offer.Has("form") {
+		return &undo{Form: "/do/" + offer.Get("form")}
+	}
 	return &undo{Drive: offer.Get("drive"), Entries: offer.Get("entries")}
 }
 

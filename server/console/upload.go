@@ -42,6 +42,7 @@ func upload(v *visit) error {
 	}
 	folder := strings.TrimSuffix(v.URL.Query().Get("path"), "/") + "/"
 	r := v.WithContext(context.WithoutCancel(v.Context())) // an upload may outlast pageTimeout
+	var replaced []*pb.DriveFile
 	store := func(name string, size int64, content io.Reader) error {
 		if !utf8.ValidString(folder + name) {
 			return fault.Invalid.New("the name of the file is not valid UTF-8")
@@ -49,9 +50,13 @@ func upload(v *visit) error {
 		if err := v.checkFolderExists(r.Context(), folder); err != nil {
 			return err
 		}
+		earlier, _ := v.drive.Stat(r.Context(), &pb.StatFileRequest{Path: folder + name}) // without Read, nothing is replaced
 		one := r.WithContext(r.Context())
 		one.Body = io.NopCloser(content)
 		err := v.site.Upload(v.w, one, v.drive, &pb.NewUpload{Path: folder + name, Size: uint64(size)})
+		if err == nil && earlier != nil && !earlier.Folder {
+			replaced = append(replaced, earlier)
+		}
 		return v.explainLackOfSpace(r.Context(), err, folder, textfile.FormatSize(uint64(size)))
 	}
 	body := &patientBody{ReadCloser: r.Body, control: http.NewResponseController(v.w)}
@@ -72,7 +77,8 @@ func upload(v *visit) error {
 	if r.Header.Get("X-Requested-With") != "" {
 		next = uploadedPath
 	}
-	return v.confirmWith(uploadNotice(outcome.Stored, isComplete), v.uploadWarnings(outcome, stop), next)
+	notice := uploadNotice(outcome.Stored, isComplete) + v.reportReplaced(r.Context(), replaced)
+	return v.confirmWith(notice, v.uploadWarnings(outcome, stop), next)
 }
 
 // reserveUploadBuffer returns one of the node's few buffers, or an empty one if all are in use. Only several files need

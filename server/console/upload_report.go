@@ -1,12 +1,14 @@
 package console
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
 
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/files/formfile"
 )
@@ -31,6 +33,28 @@ func uploadNotice(stored []string, isComplete bool) string {
 		return "Uploaded " + stored[0] + "."
 	}
 	return fmt.Sprintf("Uploaded %d files.", len(stored))
+}
+
+// reportReplaced continues the notice of an upload that has replaced files, which are given as they were. For a single
+// one, it offers the way back.
+func (v *visit) reportReplaced(ctx context.Context, replaced []*pb.DriveFile) string {
+	if len(replaced) == 0 {
+		return ""
+	}
+	first := replaced[0]
+	what := someNames([]string{first.Name})
+	if len(replaced) > 1 {
+		what += fmt.Sprintf(" and %d more", len(replaced)-1)
+	}
+	// A drive can be set to keep no older versions, and the recipient of a share cannot see them.
+	if _, err := v.drive.Stat(ctx, &pb.StatFileRequest{Path: first.Path, Version: first.Version}); err != nil || shareID(first.Path) != "" {
+		return " Replaced " + what + "."
+	}
+	if len(replaced) > 1 {
+		return " Replaced " + what + "; the earlier versions are kept, under Versions on each file's page."
+	}
+	v.offerUndoForm("restore-version", "path", first.Path, "version", first.Version)
+	return " Replaced " + what + "; the earlier version is kept."
 }
 
 // uploadWarnings explains the refused files, and the error that stopped the upload, which may be nil.

@@ -375,6 +375,8 @@ type refusal struct {
 	Operation, Path string
 	// MayBeShared is set for any path in a drive that is not found.
 	MayBeShared bool
+	// IsInShare is set for a path through a share that is not found.
+	IsInShare bool
 }
 
 func (v *visit) refuse(err error) {
@@ -397,6 +399,7 @@ func (s *site) refuseTo(w http.ResponseWriter, request *http.Request, c content,
 	case fault.NotFound:
 		r.Heading = "There is nothing here"
 		r.MayBeShared = strings.HasPrefix(r.Path, "/drive/")
+		r.IsInShare = shareID(r.Path) != ""
 	case fault.Denied:
 		r.Heading = "Permission denied"
 	case fault.Unavailable:

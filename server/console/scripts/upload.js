@@ -26,7 +26,9 @@ for (const form of document.querySelectorAll('form.upload')) {
       location.assign(form.dataset.next);
     } else {
       progress.hidden = true;
-      report('The upload did not finish. Reload this page to see which files were stored.');
+      report(xhr.status === 404
+        ? 'Nothing was uploaded: this folder was renamed or removed, or you can no longer see it.'
+        : 'The upload did not finish. Reload this page to see which files were stored.');
     }
   });
   form.addEventListener('submit', (event) => {

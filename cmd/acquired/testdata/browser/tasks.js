@@ -97,7 +97,7 @@ const member = {
     await user.inspect('member');
     await user.open('Jobs');
     await user.page.getByText('Filters').click();
-    await user.submit('Filter', { State: { option: 'ready' } });
+    await user.submit('Filter', { State: { option: 'queued' } });
     assert.match(user.page.url(), /state=ready/);
     await user.inspect('jobs');
     await user.follow('spin-up');
@@ -108,7 +108,7 @@ const member = {
     await user.sees('spin-up cancelled');
     await user.follow('Retry job');
     await user.submit('Retry job');
-    await user.sees('spin-up ready');
+    await user.sees('spin-up queued');
   },
   async 'watches live output'(user) {
     const size = { core_thousandths: 1000 };
