@@ -13,10 +13,11 @@ func TestEmptyingSparesWhatWasTrashedLater(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := startWithDrive(t)
-		mia, ann := logIn(t, cluster, "/user/mia"), logIn(t, cluster, "/user/ann")
+		mia := logIn(t, cluster, "/user/mia")
+		ann, _ := logInWithPassword(t, cluster, "/user/ann") // the operator cannot vouch for both asker and approver
 		ann.uploadFiles("junk", "1", "thesis", "22")
 		ann.moveToTrash(topFolder + "junk")
-		requestAsAnn(t, cluster, &pb.EmptyTrashRequest{Path: "/drive/p/d"})
+		ann.submit(ann.followLink(ann.get(trashOfTop), "Ask to empty the trash")).says(t, "waiting for approval")
 		mia.get("/requests/1").says(t, "This cannot be undone", "junk 1 B, removed on")
 		form := mia.followLink(mia.get(trashOfTop), "Empty the trash")
 
@@ -60,7 +61,8 @@ func TestAWrongUploadIsTakenBackAndDeleted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := startWithDrive(t)
-		mia, ann := logIn(t, cluster, "/user/mia"), logIn(t, cluster, "/user/ann")
+		mia := logIn(t, cluster, "/user/mia")
+		ann, _ := logInWithPassword(t, cluster, "/user/ann") // the operator cannot vouch for both asker and approver
 		ann.uploadFiles("notes", "1", "wrong", "22", "other", "333").says(t, "!Replaced")
 		replaced := ann.uploadFiles("notes", "55555")
 		replaced.says(t, `Replaced "notes"; the earlier version is kept.`)
@@ -71,9 +73,7 @@ func TestAWrongUploadIsTakenBackAndDeleted(t *testing.T) {
 
 		ann.moveToTrash(topFolder + "other")
 		ann.moveToTrash(topFolder + "wrong")
-		deletion := ann.followLink(ann.get(trashOfTop+"&q=wrong"), "Delete")
-		deletion.says(t, "This needs approval")
-		requestAsAnn(t, cluster, &pb.DestroyFileRequest{Path: "/drive/p/d", Id: deletion.shownForms(t, "post")[0].values.Get("id")})
+		ann.submit(ann.followLink(ann.get(trashOfTop+"&q=wrong"), "Delete")).says(t, "waiting for approval")
 		mia.get("/requests/1").says(t, "cannot be undone", "/drive/p/d/wrong 2 B")
 		mia.post("/requests/1", "answer", "approve").says(t, "is approved")
 		ann.get(trashOfTop).says(t, "other", "!wrong")

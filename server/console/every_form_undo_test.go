@@ -66,7 +66,7 @@ var verbsThatCreateNothing = []string{
 
 // formsOfSettings replace a value that always exists, so each undoes itself.
 var formsOfSettings = []string{
-	"mail-settings", "request-policy", "retry-usage", "set-centre", "set-contact", "set-last-day", "set-password", "set-project-reviews", "set-terms", "set-tiers",
+	"mail-settings", "request-policy", "resize-drive", "retry-usage", "set-centre", "set-contact", "set-last-day", "set-password", "set-project-reviews", "set-terms", "set-tiers",
 }
 
 func TestWhateverAFormCreatesAnotherChangesOrEnds(t *testing.T) {
