@@ -146,6 +146,7 @@ var notEditForms = map[string]string{
 	"set-tiers":           "it shows the stored discounts, and says that it replaces them",
 	"rename-user":         "its field takes the new login",
 	"prepay-drive":        "it buys another term",
+	"resize-drive":        "it shows the stored size, and requires a new one",
 
 	"ask-for-project-review": "it sets a new deadline",
 	"waive-project-review":   "it takes only a note",
