@@ -199,7 +199,7 @@ func isNeverPaced(tx *command.Tx, d *command.Definition, req proto.Message) bool
 		needs, err := d.Needs(tx, req)
 		return err != nil || slices.ContainsFunc(needs, func(n command.Need) bool { return n.Operation != command.Anyone })
 	case *pb.RevokeRequest: // so that a loop with a stolen key cannot keep its owner from ending it
-		return req.Session == "" && req.Principal == string(tx.Caller.Principal)
+		return req.Session == "" && !req.LoginsOnly && req.Principal == string(tx.Caller.Principal)
 	}
 	return false
 }

@@ -169,6 +169,20 @@ func answerLogin(tx *command.Tx, req *pb.AnswerLoginRequest) (*pb.AnswerLoginRes
 	return &pb.AnswerLoginResponse{Index: tx.Index}, nil
 }
 
+// denyApprovedLogins keeps the devices that a principal has just approved from collecting their credentials.
+func denyApprovedLogins(tx *command.Tx, by path.Path) {
+	var approved []AskedLogin
+	for a := range askedLogins.All(tx) {
+		if a.By == by && !a.Denied {
+			approved = append(approved, a)
+		}
+	}
+	for _, a := range approved {
+		a.Denied = true
+		askedLogins.Put(tx.Tx, a)
+	}
+}
+
 func showAskedLogin(v *command.ReadView, req *pb.AskedLoginRequest) (*pb.AskedLoginResponse, error) {
 	a, err := waitingLogin(v, req.Code, v.Time)
 	if err != nil {

@@ -107,6 +107,7 @@ func revoke(tx *command.Tx, req *pb.RevokeRequest) (*pb.RevokeResponse, error) {
 		if !endLogins(tx, p) {
 			return nil, fault.NotFound.New("%s is not a user or workload, so it has no logins", p)
 		}
+		denyApprovedLogins(tx, p)
 		return res, nil
 	}
 	if req.Session == "" {

@@ -205,6 +205,9 @@ func TestALoopOfExemptCommandsIsPaced(t *testing.T) {
 			t.Errorf("usage of %q: got %v, want it paced: %t", resource, err, want)
 		}
 	}
+	if _, err := fsmtest.Do(s.as(member), identity.Revoke, &pb.RevokeRequest{Principal: member, LoginsOnly: true}); !errors.Is(err, fault.Unavailable) {
+		t.Errorf("ending one's own logins, which a key can repeat: got %v, want it paced", err)
+	}
 	if _, err := fsmtest.Do(s.as(member), identity.Revoke, &pb.RevokeRequest{Principal: member}); err != nil {
 		t.Errorf("revoking all of one's own credentials: %v", err)
 	}

@@ -1,9 +1,11 @@
 package machinetest
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"testing"
 
+	"acquired/fsm/core/command"
 	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
@@ -38,4 +40,22 @@ func TestFinishedDeviceLoginsLeaveRoom(t *testing.T) {
 	if want := 2 * identity.MaxAskedBySource; logins != want {
 		t.Errorf("one user logged in %d times, want %d", logins, want)
 	}
+}
+
+func TestEndingLoginsDeniesTheDevicesThatWereJustApproved(t *testing.T) {
+	t.Parallel()
+	m := newKeys(t)
+	for _, name := range []string{"ann", "bo"} {
+		hash := sha256.Sum256([]byte(name + ".secret"))
+		fsmtest.Must(m.Cluster, identity.RecordAskedLogin, &statev1.RecordAskedLoginRequest{Code: name, Secret: hash[:]})
+		fsmtest.Must(m.Principal(path.Path("/user/"+name)), identity.AnswerLogin, &pb.AnswerLoginRequest{Code: name})
+	}
+	fsmtest.Must(m.Operator, identity.Revoke, &pb.RevokeRequest{Principal: "/user/ann", LoginsOnly: true})
+	m.View(func(v *command.ReadView) {
+		for name, wantDenied := range map[string]bool{"ann": true, "bo": false} {
+			if login, ok := identity.AskedLoginOf(v, name+".secret"); !ok || login.Denied != wantDenied {
+				t.Errorf("%s: got %+v (found: %t), want denied: %t", name, login, ok, wantDenied)
+			}
+		}
+	})
 }

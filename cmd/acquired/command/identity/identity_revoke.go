@@ -14,12 +14,15 @@ import (
 func identityRevokeCommand(g *cli.Globals) *cobra.Command {
 	cmd := revokeCredentials.Command(g)
 	var revokesOwnCertificate bool
-	cli.AskFirst(cmd, func([]string) bool { return !revokesOwnCertificate && !cmd.Flags().Changed("session") })
+	revokesAll := func() bool {
+		loginsOnly, _ := cmd.Flags().GetBool("logins-only")
+		return !loginsOnly && !cmd.Flags().Changed("session")
+	}
+	cli.AskFirst(cmd, func([]string) bool { return !revokesOwnCertificate && revokesAll() })
 	revoke := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		current, err := g.LoadContext()
-		revokesAll := !cmd.Flags().Changed("session")
-		revokesOwnCertificate = err == nil && g.As == "" && revokesAll && isOperator(current, args[0])
+		revokesOwnCertificate = err == nil && g.As == "" && revokesAll() && isOperator(current, args[0])
 		if revokesOwnCertificate {
 			fmt.Fprintf(cmd.ErrOrStderr(), "You are %s, an operator of cluster %s: this ends your certificate too.\n"+
 				"If there is no other operator, only the ca.key of the cluster makes one, by acquired identity certificate.\n", args[0], current.Cluster)
