@@ -62,12 +62,14 @@ func stoppedAccountFacts(v *visit, vs values) ([]field, error) {
 	if err != nil {
 		return nil, err
 	}
-	projects, err := v.paidProjectFacts(vs["account"])
-	if err != nil {
-		return facts, err
+	projects, projectsErr := v.paidProjectFacts(vs["account"])
+	allocations, allocationsErr := v.allocationFactsWhere("Funds", func(a *pb.ProjectAllocation) bool { return a.Source == vs["account"] })
+	facts = slices.Concat(facts, projects, allocations)
+	// Freezing can be urgent, so the form must open even if these searches fail.
+	if projectsErr != nil || allocationsErr != nil {
+		facts = append(facts, field{"Note", "Not all projects and allocations could be checked. Others may depend on this account."})
 	}
-	allocations, err := v.allocationFactsWhere("Funds", func(a *pb.ProjectAllocation) bool { return a.Source == vs["account"] })
-	return slices.Concat(facts, projects, allocations), err
+	return facts, nil
 }
 
 // closeAccount says what the user can do about a balance, because no form transfers money.

@@ -143,7 +143,11 @@ func (v *visit) sharesAtOrBelow(inDrive, path string) ([]*pb.DriveShare, error) 
 func trashedLinkDetour(v *visit, vs values) *detour {
 	shares, _ := v.sharesAtOrBelow(vs["drive"], vs["path"]) // the API refuses to switch on a link unasked
 	for _, s := range shares {
-		if s.Link && s.Inactive != "" {
+		if !s.Link || s.Inactive == "" {
+			continue
+		}
+		// If another file has taken the path, the link may be that file's.
+		if _, err := v.drive.Stat(v.Context(), &pb.StatFileRequest{Path: s.Path}); isHidden(err) {
 			text := "There is a public link to " + s.Path + ". To restore without it, end it first:"
 			return &detour{text, "Stop sharing", formAddress("end-share", "id", s.Id, "path", vs["drive"]+"/")}
 		}

@@ -25,7 +25,7 @@ var loginActions = map[string]action{
 	"end-logins": {
 		title: "End the logins of {principal}", call: pb.Identity_Revoke_FullMethodName, allowed: requires("Admin", "principal"),
 		intro: "They must log in again in every browser, on the command line and in the applications that they approved. " +
-			"Their access keys, certificates, shares, invitations, requests and jobs stay.",
+			"Their access keys, certificates, remembered devices, shares, invitations, requests and jobs stay.",
 		inputs: []input{ofPrincipal}, button: "End logins", complete: revokeOnlyLogins,
 		done: "Ended the logins of {principal}.", next: toUser,
 	},
@@ -48,7 +48,10 @@ const revokedWithCredentials = "invitations, uncollected payments and open reque
 	"To bring one back, choose Share again under Who has access."
 
 // offerToEndLogins offers the narrower way to log a user out.
-func offerToEndLogins(_ *visit, vs values) *detour {
+func offerToEndLogins(v *visit, vs values) *detour {
+	if !v.isUpgraded() {
+		return nil
+	}
 	const text = "If nothing was stolen, it is enough to end the logins. That keeps keys, shares, invitations and requests."
 	return &detour{text, "End logins instead", formAddress("end-logins", "principal", vs["principal"])}
 }

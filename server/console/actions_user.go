@@ -82,13 +82,15 @@ var userActions = map[string]action{
 			{field: "changes.0.move.path", as: "principal", fixed: true, kind: personKind},
 			{field: "changes.0.move.name", as: "login", label: "New login"},
 		},
+		facts:      loginNameFact,
 		ownWarning: "This is you: you will be logged out.",
 		done:       "Changed the login to {login}.", answer: warnOfNamesakes, next: toRenamedUser,
 	},
 	"remove-user": {
 		title: "Remove {principal}", call: pb.Acl_Change_FullMethodName, allowed: requiresOnParent("Write", "principal", "/user"), button: "Remove user",
-		inputs: []input{{field: "changes.0.remove.path", as: "principal", fixed: true, kind: personKind}}, safer: "disable-user",
+		inputs: []input{{field: "changes.0.remove.path", as: "principal", fixed: true, kind: personKind}}, facts: loginNameFact, safer: "disable-user",
 		warning: "This cannot be undone: {principal} loses all roles, memberships, keys and logins, and a new user with the same login gets none of them. " +
+			"Their running and waiting jobs, shares, public links, invitations and open requests end too. " +
 			"Remove a user who was created by mistake, and disable one who has left.",
 		ownWarning: "This is you, and you will be logged out.",
 		done:       "Removed the user {principal}.", next: to("/users/"),
@@ -441,4 +443,9 @@ func alwaysSendEnd(_ *visit, m proto.Message) error {
 	req := m.(*pb.DisableRequest)
 	req.EndUnixNanos = new(req.GetEndUnixNanos())
 	return nil
+}
+
+// loginNameFact tells apart users who have the same full name.
+func loginNameFact(_ *visit, vs values) ([]field, error) {
+	return []field{{"Login", strings.TrimPrefix(vs["principal"], "/user/")}}, nil
 }

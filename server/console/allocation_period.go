@@ -16,7 +16,7 @@ import (
 
 var changeAllocationDates = action{
 	title: "Change the dates of allocation {allocation}", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
-	intro: "Use this to correct a mistyped day. The amount stays the same.",
+	intro: "Use this to correct a mistyped day. An allocation that renews by itself grants its amount again in each period that you add.",
 	inputs: []input{
 		ofAllocation, inProject,
 		{field: "start_unix_nanos", label: "First day", help: "In UTC. It can move to a later day only while nothing is used or reserved."},

@@ -55,9 +55,12 @@ func tierInputs(v *visit) (inputs []input, _ error) {
 
 // assetsOfTiers returns the currencies in which the form's metric has a price, or nil if there is only one.
 func assetsOfTiers(v *visit) (assets []string) {
-	price := priceRef{resource: qualify("/resource", v.FormValue("resource")), plan: v.FormValue("plan"), metric: v.FormValue("metric"), asset: v.FormValue("asset")}
-	version, _ := price.nextVersion(v) // tierFacts reports an error
-	for _, each := range pricing.FindMetric(version, price.metric).GetPrices() {
+	vs := values{"resource": qualify("/resource", v.FormValue("resource"))}
+	for _, name := range []string{"plan", "metric", "asset", "from"} {
+		vs[name] = v.FormValue(name)
+	}
+	version, _ := discountedVersion(v, vs) // tierFacts reports an error
+	for _, each := range pricing.FindMetric(version, vs["metric"]).GetPrices() {
 		assets = append(assets, each.Asset)
 	}
 	if len(assets) < 2 {

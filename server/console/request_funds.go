@@ -100,6 +100,9 @@ func (p *requestPage) addRemediesForApproval(v *visit, command proto.Message) er
 func formOfRequest(command proto.Message, project string) (name string, given values) {
 	switch c := command.(type) {
 	case *pb.GrantAllocationRequest:
+		if c.Renew != "" || c.AtEnd != "" { // the form has no inputs for these
+			return "", nil
+		}
 		given = periodInputs(c.StartUnixNanos, c.EndUnixNanos)
 		given["project"], given["source"], given["amount"] = project, c.Source, money(c.Amount, "")
 		given["resources"], given["description"], given["renews"] = strings.Join(c.Resources, ", "), c.Description, c.Renews
@@ -109,13 +112,8 @@ func formOfRequest(command proto.Message, project string) (name string, given va
 		given["project"], given["allocation"], given["amount"] = project, c.Allocation, money(c.Amount, "")
 		return "renew-allocation", given
 	case *pb.ChangeAllocationRequest:
-		given = values{"project": project, "allocation": c.Allocation}
-		if c.Add != "" {
-			given["add"] = money(c.Add, "")
-			return "increase-allocation", given
-		}
-		if c.EndUnixNanos != 0 {
-			return "extend-allocation", given
+		if c.Add != "" && c.StartUnixNanos == 0 && c.EndUnixNanos == 0 {
+			return "increase-allocation", values{"project": project, "allocation": c.Allocation, "add": money(c.Add, "")}
 		}
 	}
 	return "", nil
