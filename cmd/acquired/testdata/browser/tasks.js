@@ -206,7 +206,7 @@ const member = {
     await user.inspect('me');
     await user.follow('Manage access keys', 'New access key');
     await user.submit('Create key', { Name: 'microscope <2>' });
-    const [, id, secret] = (await user.text()).match(/Key id (\S+) Secret (\S+)/);
+    const [, id, secret] = (await user.text()).match(/Key id (\S+) Copy Secret (\S+)/);
     const status = async () => (await fetch(`${origin}/v1/identity/whoami`, { headers: { Authorization: `Basic ${btoa(`${id}:${secret}`)}` } })).status;
     assert.equal(await status(), 200);
     await user.follow('Done');
