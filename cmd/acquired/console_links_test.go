@@ -93,7 +93,7 @@ var (
 
 var (
 	// literalText is a command to copy, the command or output of a job, or what the user can unfold of a request or an audit line.
-	literalText = regexp.MustCompile(`(?s)<details><summary>All fields of .*?</details>|<details class="record".*?</details>|<code>.*?</code>|<pre.*?</pre>|<th scope="row">Command</th><td>[^<]*`)
+	literalText = regexp.MustCompile(`(?s)<details><summary>Technical details</summary>.*?</details>|<details class="record".*?</details>|<code>.*?</code>|<pre.*?</pre>|<th scope="row">Command</th><td>[^<]*`)
 	inlineTag   = regexp.MustCompile(`</?(b|i)>`)
 	anyTag      = regexp.MustCompile(`<[^>]*>`)
 	// internals are words that need the glossary, numbers of shares, counts of bytes, and flags.

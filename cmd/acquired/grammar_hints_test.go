@@ -124,7 +124,7 @@ func TestGrammarHintsNameRealCommands(t *testing.T) {
 				return err
 			}
 			text := strings.Join(textsOf(t, path), "\n")
-			if top == "fsm" {
+			if top == "fsm" || filepath.Base(path) == "advice_words.go" { // the console quotes the stored refusals there
 				text = help.RespellRefusal(text)
 			}
 			for _, problem := range commandProblems(root, text) {

@@ -19,10 +19,10 @@
 //   - Projects and quotas: projects.go, project_fields.go, project_department.go, members.go,
 //     class.go, invitation.go, project_review.go, claims.go.
 //   - Requests for approval: request*.go, pools.go.
-//   - Accounts and allocations: accounts.go, allocation*.go, funding.go, payers.go, standing.go.
+//   - Accounts and allocations: accounts.go, allocation*.go, funding.go, payer*.go, standing.go.
 //   - Usage and billing: usage*.go, price*.go, spending.go, project_statement.go, statement_csv.go,
 //     statement_mail.go, monthly_file.go.
 //   - Jobs: job*.go.
-//   - Drives: files.go, folder_listing.go, file_preview.go, upload*.go, trash.go, drive_space.go, prepaid.go.
+//   - Drives: files.go, folder_listing.go, file_preview.go, upload*.go, trash.go, drive_space.go.
 //   - Access to files: file_access.go, shares.go, share_recipient.go, drive_grants.go, links.go.
 package console

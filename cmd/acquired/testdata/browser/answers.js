@@ -75,6 +75,14 @@ const steps = {
     await invite();
     await user.logIn('admin');
     await user.page.goto('/do/log-out-user?principal=/user/maria');
+    await user.follow('End logins instead');
+    await user.inspect('end-logins');
+    await user.submit('End logins');
+    await user.sees('Ended the logins of');
+    await user.page.goto('/projects/climate');
+    await user.seesNo('logged out everywhere');
+
+    await user.page.goto('/do/log-out-user?principal=/user/maria');
     await user.submit('Log out everywhere');
     await user.sees('open requests no longer work', 'Share again');
     await user.inspect('logged-out-manager');

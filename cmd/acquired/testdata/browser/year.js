@@ -46,8 +46,7 @@ class Colleague extends Person {
   // inspect also checks that the page names people and projects as people do. Only an approver
   // is shown exactly what will change.
   async inspect(name) {
-    const [words] = (await this.text()).split('Command line acquired');
-    const path = words.match(/.{0,40}\/(user|project|account)\/\S+/);
+    const path = (await this.text()).match(/.{0,40}\/(user|project|account)\/\S+/);
     if (path && !name.startsWith('approve')) {
       this.problems.push(`${name} shows a path: ${path[0]}`);
     }
