@@ -1,6 +1,6 @@
 package server
 
-import "sync"
+import "sync/atomic"
 
 // The heap's floor is the size of an allocation that is never used, and only makes garbage collections less frequent.
 // Go collects garbage whenever the live heap has doubled. A small node has a heap of about 10 MB, so without this ballast
@@ -13,14 +13,13 @@ const (
 	roomyMemory = 3 << 30
 )
 
-var (
-	allocateBallast sync.Once
-	ballast         []byte
-)
+var ballast atomic.Pointer[[]byte]
 
 // raiseHeapFloor allocates the ballast, once for the process. memory is Config.Memory.
 func raiseHeapFloor(memory int64) {
-	allocateBallast.Do(func() { ballast = make([]byte, heapFloor(memory)) })
+	if ballast.Load() == nil {
+		ballast.Store(new(make([]byte, heapFloor(memory))))
+	}
 }
 
 func heapFloor(memory int64) int {
