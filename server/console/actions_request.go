@@ -1,10 +1,8 @@
 package console
 
 import (
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/text/unicode/norm"
@@ -116,8 +114,8 @@ func completeProjectRequest(v *visit, vs values, m proto.Message) error {
 }
 
 var (
-	accents     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\pM`) })
-	asciiWord   = regexp.MustCompile(`[a-z0-9]+`)
+	accents     = lazyRegexp(`\pM`)
+	asciiWord   = lazyRegexp(`[a-z0-9]+`)
 	fillerWords = []string{"a", "an", "and", "for", "in", "of", "on", "the", "to", "with"}
 	// latinLetters are those that Unicode does not split into a letter and an accent.
 	latinLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "đ", "d", "ð", "d", "þ", "th", "ı", "i")
@@ -129,7 +127,7 @@ const maxShortName = 24
 // shortName derives a project's name from the first words of its title.
 func shortName(title string) (name string) {
 	plain := accents().ReplaceAllString(norm.NFD.String(latinLetters.Replace(strings.ToLower(title))), "")
-	for _, word := range asciiWord.FindAllString(plain, -1) {
+	for _, word := range asciiWord().FindAllString(plain, -1) {
 		switch {
 		case slices.Contains(fillerWords, word):
 		case name == "":

@@ -3,14 +3,13 @@ package console
 import (
 	"html"
 	"path"
-	"regexp"
 	"strings"
 )
 
 // The account of an allocation is named by a number, such as allocation-10, so pages add the allocation's project.
 
 // allocationLink matches a link to such an account. Users' text cannot match, because it is escaped.
-var allocationLink = regexp.MustCompile(`<a href="/accounts(/[^"?]*/allocation-\d+)">.*?</a>`)
+var allocationLink = lazyRegexp(`<a href="/accounts(/[^"?]*/allocation-\d+)">.*?</a>`)
 
 // projectOfAccount returns the project whose allocation an account holds, or "" if there is none that the user can see.
 func (v *visit) projectOfAccount(account string) string {
@@ -28,8 +27,8 @@ func (v *visit) projectOfAccount(account string) string {
 // nameAllocationLinks adds the project to each link to an allocation's account.
 func (v *visit) nameAllocationLinks(page string) string {
 	projects := make(map[string]string)
-	return allocationLink.ReplaceAllStringFunc(page, func(link string) string {
-		account := "/account" + html.UnescapeString(allocationLink.FindStringSubmatch(link)[1])
+	return allocationLink().ReplaceAllStringFunc(page, func(link string) string {
+		account := "/account" + html.UnescapeString(allocationLink().FindStringSubmatch(link)[1])
 		project, isKnown := projects[account]
 		if !isKnown {
 			project = strings.TrimPrefix(v.projectOfAccount(account), "/project/")

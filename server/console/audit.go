@@ -38,12 +38,12 @@ const (
 func (p auditPage) IsFiltered() bool { return p.Text != "" || p.Path != "" || p.Principal != "" }
 
 // loggedTerm matches the terms of the log that pages avoid.
-var loggedTerm = regexp.MustCompile(quotedText + `| (?:clauses?|plan|(?:share|link) \d+\.\d+)`)
+var loggedTerm = lazyRegexp(quotedText + `| (?:clauses?|plan|(?:share|link) \d+\.\d+)`)
 
 // auditHeadline returns the summary of a line in the words of the other pages. The page also has it as recorded.
 func auditHeadline(line *pb.AuditLine) string {
 	const maxBytes, shortenedRunes = 300, 100
-	headline := reword(cmp.Or(roleHeadline(line), withoutTags(line), line.Command), loggedTerm, func(term string) string {
+	headline := reword(cmp.Or(roleHeadline(line), withoutTags(line), line.Command), loggedTerm(), func(term string) string {
 		switch word, _, _ := strings.Cut(term[1:], " "); word {
 		case "clause", "clauses":
 			return strings.Replace(term, "clause", "access rule", 1)
@@ -79,16 +79,16 @@ func roleHeadline(line *pb.AuditLine) string {
 
 // tagRewordings replace the tags of annotations at the start of a summary.
 var tagRewordings = []struct {
-	recorded *regexp.Regexp
+	recorded func() *regexp.Regexp
 	shown    string
 }{
-	{regexp.MustCompile(`^take applied-role-\d+ off `), "revoke a role from "},
-	{regexp.MustCompile(`^set applied-role(?:-\d+)? of (\S+): (\S+)`), "grant the role $2 to $1"},
-	{regexp.MustCompile(`^take ssh-pubkey-\d+ off `), "remove an SSH key of "},
-	{regexp.MustCompile(`^set ssh-pubkey(?:-\d+)? of `), "set an SSH key of "},
-	{regexp.MustCompile(`^take clause-\d+ off `), "remove an access rule of "},
-	{regexp.MustCompile(`^set clause(?:-\d+)? of `), "set an access rule of "},
-	{regexp.MustCompile(`^change the tree: (\d+) changes`), "make $1 changes to users, roles or access"},
+	{lazyRegexp(`^take applied-role-\d+ off `), "revoke a role from "},
+	{lazyRegexp(`^set applied-role(?:-\d+)? of (\S+): (\S+)`), "grant the role $2 to $1"},
+	{lazyRegexp(`^take ssh-pubkey-\d+ off `), "remove an SSH key of "},
+	{lazyRegexp(`^set ssh-pubkey(?:-\d+)? of `), "set an SSH key of "},
+	{lazyRegexp(`^take clause-\d+ off `), "remove an access rule of "},
+	{lazyRegexp(`^set clause(?:-\d+)? of `), "set an access rule of "},
+	{lazyRegexp(`^change the tree: (\d+) changes`), "make $1 changes to users, roles or access"},
 }
 
 // withoutTags returns the summary of a line, with tagRewordings applied.
@@ -96,7 +96,7 @@ func withoutTags(line *pb.AuditLine) string {
 	what := line.What
 	if line.Command == accessChangeCommand {
 		for _, r := range tagRewordings {
-			what = r.recorded.ReplaceAllString(what, r.shown)
+			what = r.recorded().ReplaceAllString(what, r.shown)
 		}
 	}
 	return what

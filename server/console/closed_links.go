@@ -3,7 +3,6 @@ package console
 import (
 	"html"
 	"net/url"
-	"regexp"
 	"strings"
 )
 
@@ -12,7 +11,7 @@ import (
 // many pages link to accounts. So all links are checked in one place, after the page has been rendered.
 
 // linkTarget matches the start of a link to this site, up to the end of its address.
-var linkTarget = regexp.MustCompile(`<a((?: class="[^"]*")?) href="(/[^"]*)"`)
+var linkTarget = lazyRegexp(`<a((?: class="[^"]*")?) href="(/[^"]*)"`)
 
 // hiddenName ends a path that the user may not View.
 const hiddenName = "/~hidden"
@@ -25,8 +24,8 @@ func (v *visit) finishPage(page string) string {
 // unlinkClosedPages turns the links that the user could not open into text.
 func (v *visit) unlinkClosedPages(page string) string {
 	closed := make(map[string]bool)
-	return linkTarget.ReplaceAllStringFunc(page, func(link string) string {
-		found := linkTarget.FindStringSubmatch(link)
+	return linkTarget().ReplaceAllStringFunc(page, func(link string) string {
+		found := linkTarget().FindStringSubmatch(link)
 		target, err := url.Parse(html.UnescapeString(found[2]))
 		if err != nil {
 			return link

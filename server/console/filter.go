@@ -79,7 +79,7 @@ func (v *visit) findMistake(show func(*visit) error, refusal *fault.Fault) (_ fi
 			refusal = formRefusal(err)
 			continue
 		}
-		for _, form := range filterForm.FindAllString(page.html, -1) {
+		for _, form := range filterForm().FindAllString(page.html, -1) {
 			if field := fieldFor(form, name, typed.Get(name)); field != "" {
 				return filterMistake{refusal, page.title, markRefused(refill(form, typed), field, refusal)}, true
 			}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,16 +16,16 @@ import (
 
 // The patterns below match only markup that the templates wrote, because those escape "<" and quotes in text.
 var (
-	filterForm    = regexp.MustCompile(`(?s)<form[^>]* method="get".*?</form>`)
-	namedControl  = regexp.MustCompile(`(?s)<input[^>]* name="([^"]*)"[^>]*>|<select name="([^"]*)".*?</select>`)
-	optionElement = regexp.MustCompile(`<option(?: value="([^"]*)")?(?: selected)?>([^<]*)`)
-	valueOfInput  = regexp.MustCompile(` value="[^"]*"| checked\b`)
+	filterForm    = lazyRegexp(`(?s)<form[^>]* method="get".*?</form>`)
+	namedControl  = lazyRegexp(`(?s)<input[^>]* name="([^"]*)"[^>]*>|<select name="([^"]*)".*?</select>`)
+	optionElement = lazyRegexp(`<option(?: value="([^"]*)")?(?: selected)?>([^<]*)`)
+	valueOfInput  = lazyRegexp(` value="[^"]*"| checked\b`)
 )
 
 // refill puts the values of a query into a form.
 func refill(form string, query url.Values) string {
-	form = namedControl.ReplaceAllStringFunc(form, func(control string) string {
-		found := namedControl.FindStringSubmatch(control)
+	form = namedControl().ReplaceAllStringFunc(form, func(control string) string {
+		found := namedControl().FindStringSubmatch(control)
 		name := found[1] + found[2]
 		value := html.EscapeString(query.Get(name))
 		switch {
@@ -35,9 +34,9 @@ func refill(form string, query url.Values) string {
 		case strings.HasPrefix(control, "<select"):
 			return selectOption(control, query.Get(name))
 		case strings.Contains(control, `type="checkbox"`):
-			return strings.TrimSuffix(valueOfInput.ReplaceAllString(control, ""), ">") + " checked>"
+			return strings.TrimSuffix(valueOfInput().ReplaceAllString(control, ""), ">") + " checked>"
 		}
-		return strings.TrimSuffix(valueOfInput.ReplaceAllString(control, ""), ">") + ` value="` + value + `">`
+		return strings.TrimSuffix(valueOfInput().ReplaceAllString(control, ""), ">") + ` value="` + value + `">`
 	})
 	return keepPlace(form, query)
 }
@@ -45,8 +44,8 @@ func refill(form string, query url.Values) string {
 // selectOption makes a select element show a value, which it adds if it is not among the options.
 func selectOption(control, value string) string {
 	label := html.EscapeString(value)
-	control = optionElement.ReplaceAllStringFunc(control, func(option string) string {
-		found := optionElement.FindStringSubmatch(option)
+	control = optionElement().ReplaceAllStringFunc(control, func(option string) string {
+		found := optionElement().FindStringSubmatch(option)
 		own := found[2]
 		if strings.Contains(option, ` value="`) {
 			own = found[1]
@@ -67,7 +66,7 @@ func selectOption(control, value string) string {
 // none. For a form that downloads a file, the parameter format stands for its last field.
 func fieldFor(form, parameter, value string) (name string) {
 	isDownload := parameter == "format" && strings.Contains(form, ` name="format" value="`+html.EscapeString(value)+`"`)
-	for _, found := range namedControl.FindAllStringSubmatch(form, -1) {
+	for _, found := range namedControl().FindAllStringSubmatch(form, -1) {
 		own := found[1] + found[2]
 		if !strings.Contains(found[0], `type="hidden"`) && (own == parameter || isDownload) {
 			name = own
@@ -106,7 +105,7 @@ func keepPlace(form string, query url.Values) string {
 // finishForms is finishPage for a page that may have filters.
 func (v *visit) finishForms(page string) string {
 	if v.Method == http.MethodGet && v.URL.RawQuery != "" {
-		page = filterForm.ReplaceAllStringFunc(page, func(form string) string { return keepPlace(form, v.URL.Query()) })
+		page = filterForm().ReplaceAllStringFunc(page, func(form string) string { return keepPlace(form, v.URL.Query()) })
 	}
 	return v.finishPage(page)
 }

@@ -1,14 +1,11 @@
 package console
 
 import (
-	"regexp"
-	"sync"
-
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/shared/frontend/advice"
 )
 
-var firstNumber = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\d+`) })
+var firstNumber = lazyRegexp(`\d+`)
 
 // losses are the worker's notes about the files of a run that were not stored.
 type losses struct {

@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,18 +62,18 @@ func (v *visit) typedLimits() (limits jobspec.Limits, err error) {
 
 // clockForm is a duration as clockText writes it, and daysForm one with days as Slurm writes it.
 var (
-	clockForm = regexp.MustCompile(`^(\d+):([0-5]\d):([0-5]\d)$`)
-	daysForm  = regexp.MustCompile(`^(\d{1,4})-(\d\d?:[0-5]\d:[0-5]\d)$`)
+	clockForm = lazyRegexp(`^(\d+):([0-5]\d):([0-5]\d)$`)
+	daysForm  = lazyRegexp(`^(\d{1,4})-(\d\d?:[0-5]\d:[0-5]\d)$`)
 )
 
 func parseTimeLimit(text string) (seconds uint64, _ error) {
 	const oneDay = 24 * time.Hour
 	days, rest := 0, text
-	if parts := daysForm.FindStringSubmatch(text); parts != nil {
+	if parts := daysForm().FindStringSubmatch(text); parts != nil {
 		days, _ = strconv.Atoi(parts[1]) // it has at most four digits
 		rest = parts[2]
 	}
-	limit, err := time.ParseDuration(clockForm.ReplaceAllString(rest, "${1}h${2}m${3}s"))
+	limit, err := time.ParseDuration(clockForm().ReplaceAllString(rest, "${1}h${2}m${3}s"))
 	limit += time.Duration(days) * oneDay
 	if err != nil || limit <= 0 || limit%time.Second != 0 {
 		return 0, fault.Invalid.New("%s is not a time limit such as 90m, 12h or 1:30:00", fault.Quote(text))

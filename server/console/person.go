@@ -6,7 +6,6 @@ import (
 	"html/template"
 	"log/slog"
 	"path"
-	"regexp"
 	"strings"
 
 	pb "acquired/proto/acquired/v1"
@@ -19,7 +18,7 @@ import (
 
 // personMarker matches a marker. The marker's text is the login, because only that text remains if a template puts the
 // marker into an HTML attribute.
-var personMarker = regexp.MustCompile(`<span data-(person|login)="([^"<>]*)">[^<>]*</span>`)
+var personMarker = lazyRegexp(`<span data-(person|login)="([^"<>]*)">[^<>]*</span>`)
 
 func marker(form, principal string) template.HTML {
 	if !isUserPath(principal) { // a workload, or a name in another system
@@ -40,13 +39,13 @@ func showPerson(principal string) template.HTML { return marker("person", princi
 func showPersonLogin(principal string) template.HTML { return marker("login", principal) }
 
 // userPath finds the path of a user in a text, without the full stop that may follow it.
-var userPath = regexp.MustCompile(`(?:^|[^\w/.~@+-])(/user/[\w/.~@+-]*[\w~@+-](?: \(removed\)| \(cluster operator\))?)`)
+var userPath = lazyRegexp(`(?:^|[^\w/.~@+-])(/user/[\w/.~@+-]*[\w~@+-](?: \(removed\)| \(cluster operator\))?)`)
 
 // showNamed shows a text with names in place of the paths of users.
 func showNamed(text string) template.HTML {
 	var shown strings.Builder
 	done := 0
-	for _, at := range userPath.FindAllStringSubmatchIndex(text, -1) {
+	for _, at := range userPath().FindAllStringSubmatchIndex(text, -1) {
 		shown.WriteString(html.EscapeString(text[done:at[2]]))
 		shown.WriteString(string(showPerson(text[at[2]:at[3]])))
 		done = at[3]
@@ -57,12 +56,12 @@ func showNamed(text string) template.HTML {
 // fillNames replaces the markers in a rendered page.
 func (v *visit) fillNames(page string) string {
 	var paths []string
-	for _, found := range personMarker.FindAllStringSubmatch(page, -1) {
+	for _, found := range personMarker().FindAllStringSubmatch(page, -1) {
 		paths = append(paths, html.UnescapeString(found[2]))
 	}
 	v.lookUp(paths)
-	return personMarker.ReplaceAllStringFunc(page, func(text string) string {
-		found := personMarker.FindStringSubmatch(text)
+	return personMarker().ReplaceAllStringFunc(page, func(text string) string {
+		found := personMarker().FindStringSubmatch(text)
 		principal := html.UnescapeString(found[2])
 		shown := `<bdi title="` + found[2] + `">` + html.EscapeString(v.nameOf(principal)) + `</bdi>`
 		if known := v.known[principal]; found[1] == "login" && known.GetDisplayName() != "" {

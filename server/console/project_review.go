@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -263,14 +262,14 @@ func (v *visit) sayNames(principals []string, most int) string {
 	return said
 }
 
-var doiPattern = regexp.MustCompile(`\b10\.\d{4,9}/\S*[^\s.,;)]`)
+var doiPattern = lazyRegexp(`\b10\.\d{4,9}/\S*[^\s.,;)]`)
 
 // repeatedPublications returns a sentence for each entry that repeats the text or the first DOI of an earlier one. That
 // is not refused, because two chapters can have the DOI of their book.
 func repeatedPublications(entries []string) (said []string) {
 	firstWith := make(map[string]int)
 	for i, entry := range entries {
-		key := strings.ToLower(cmp.Or(doiPattern.FindString(entry), entry))
+		key := strings.ToLower(cmp.Or(doiPattern().FindString(entry), entry))
 		if first, isRepeated := firstWith[key]; isRepeated {
 			said = append(said, fmt.Sprintf("Publications %d and %d both have %s, and will count as two. If they are the same, delete one.", first+1, i+1, fault.Quote(key)))
 		} else {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -109,10 +110,10 @@ func timeText(nanos int64) string { return at(nanos, timeLayout) }
 const quotedText = `"(?:[^"\\]|\\.)*"`
 
 var (
-	timestamp = regexp.MustCompile(quotedText + `|(?:^|[ (])\d{4}-\d\d-\d\dT[\d:.]+Z`)
+	timestamp = lazyRegexp(quotedText + `|(?:^|[ (])\d{4}-\d\d-\d\dT[\d:.]+Z`)
 	// flagHint is how a message names the command line's flag for a setting, as in "the metric (--metric) is required".
-	flagHint  = regexp.MustCompile(quotedText + `| \(--[a-z-]+(?: \w+)?\)`)
-	endOfWord = regexp.MustCompile(`^[).,:;]*(?:\s|$)`)
+	flagHint  = lazyRegexp(quotedText + `| \(--[a-z-]+(?: \w+)?\)`)
+	endOfWord = lazyRegexp(`^[).,:;]*(?:\s|$)`)
 )
 
 // reword replaces the matches of a pattern in a message. It keeps those that are quoted or are only the start of a word,
@@ -122,7 +123,7 @@ func reword(message string, pattern *regexp.Regexp, replace func(string) string)
 	done := 0
 	for _, match := range pattern.FindAllStringIndex(message, -1) {
 		start, end := match[0], match[1]
-		if message[start] != '"' && endOfWord.MatchString(message[end:]) {
+		if message[start] != '"' && endOfWord().MatchString(message[end:]) {
 			reworded.WriteString(message[done:start] + replace(message[start:end]))
 			done = end
 		}
@@ -132,7 +133,7 @@ func reword(message string, pattern *regexp.Regexp, replace func(string) string)
 
 // readableTimes rewrites the RFC 3339 times in a text from the API as the console writes them.
 func readableTimes(text string) string {
-	return reword(text, timestamp, func(found string) string {
+	return reword(text, timestamp(), func(found string) string {
 		instant := strings.TrimLeft(found, " (")
 		t, err := time.Parse(time.RFC3339Nano, instant)
 		if err != nil {
@@ -182,7 +183,7 @@ func groups(amount string) (parts []string) {
 // sentence prepares a message of the API for a page. It rewrites its times and its advice, drops its hints at flags,
 // capitalizes it and adds a full stop.
 func sentence(message string) string {
-	message = readableTimes(reword(inConsoleWords(message), flagHint, func(string) string { return "" }))
+	message = readableTimes(reword(inConsoleWords(message), flagHint(), func(string) string { return "" }))
 	if message == "" || strings.HasPrefix(message, "/") {
 		return message
 	}
@@ -241,4 +242,9 @@ func clauseWords(c *pb.Clause) string {
 		sets = append(sets, roleWords(set.Roles))
 	}
 	return strings.Join(sets, ", and also ")
+}
+
+// lazyRegexp compiles a pattern at its first use, because every command of the program initializes this package.
+func lazyRegexp(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 }
