@@ -45,7 +45,7 @@ var holdings = []struct {
 	{"token of an external issuer", (*leaver).externalToken},
 	{"token of an OpenID application", (*leaver).applicationToken},
 	{"credential that she vouched for", func(l *leaver) probe { return l.vouched(l.certificate(false)) }},
-	{"credential that she vouched for", func(l *leaver) probe { return l.vouched(l.certificate(true)) }},
+	{"credential that an operator vouched for", func(l *leaver) probe { return l.vouched(l.certificate(true)) }},
 	{"access key", (*leaver).accessKey},
 	{"project certificate", (*leaver).projectCertificate},
 	{"a service's check of her access", (*leaver).checkByName},

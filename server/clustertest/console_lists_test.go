@@ -99,6 +99,6 @@ func TestConsoleStatement(t *testing.T) {
 		} {
 			b.want(query, b.send("/accounts/a?"+query, nil), 400, want)
 		}
-		b.want("a form that is too long", b.send("/me/password", url.Values{"password": {strings.Repeat("x", 70_000)}}), 400, "65536 bytes")
+		b.want("a form that is too long", b.send("/me/password", url.Values{"password": {strings.Repeat("x", 70_000)}}), 400, "larger than 64.0 KiB")
 	})
 }
