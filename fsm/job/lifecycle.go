@@ -179,7 +179,7 @@ func (j *record) stop(tx *command.Tx, q *queue, reason string) {
 }
 
 // endInQueueFormat is the first format in which a job that ends while it waits for another run has no start time.
-// With that of the earlier run, it would seem to have run until its end.
+// If it kept the earlier run's start time, it would seem to have run until its end.
 const endInQueueFormat = 11
 
 // end ends a job with an outcome. Ending an array stops its tasks, and ending a task updates its array.

@@ -214,7 +214,7 @@ func confirmRemovedDrive(_ *visit, vs values, res proto.Message) (done string, w
 	return "", nil
 }
 
-// describeRelease says what the removal of a drive does with its prepaid term. It returns "" if there is none.
+// describeRelease says what happens to a prepaid term when its drive is removed. It returns "" if the drive is not prepaid.
 func describeRelease(d *pb.DriveInfo) string {
 	if d.GetSettings().GetPaidUntilUnixNanos() == 0 {
 		return ""

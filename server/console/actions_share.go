@@ -120,7 +120,7 @@ func confirmShare(v *visit, _ values, res proto.Message) (done string, warnings 
 			warnings = append(warnings, "the share does not work for "+v.nameOf(recipient)+": see Who has access")
 		}
 	}
-	covering, _ := v.sharesCovering(s.Path) // Who has access reports an error
+	covering, _ := v.sharesCovering(s.Path) // the share exists already, so an error only drops the warning
 	for _, other := range covering {
 		if repeated := commonRecipients(s.With, other); other.Id != s.Id && other.Path == s.Path && len(repeated) > 0 {
 			warnings = append(warnings, "an earlier share with "+v.recipientsText(repeated)+" stays as well: to end the access, stop both under Who has access")

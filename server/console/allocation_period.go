@@ -155,8 +155,8 @@ func (v *visit) warnOfRequestedPeriod(command proto.Message) []string {
 	return nil
 }
 
-// lateRenewalStart returns the first day of the renewal that follows, after a gap, the allocation in an asset that ends
-// at a time. It returns 0 if there is none.
+// lateRenewalStart returns the start of a renewal that leaves a gap after end, when an allocation in the asset ends.
+// It returns 0 if no renewal leaves such a gap.
 func (s *standing) lateRenewalStart(asset string, end int64) int64 {
 	for _, a := range s.Current {
 		if a.Asset != asset || a.EndUnixNanos != end {

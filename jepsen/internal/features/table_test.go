@@ -27,7 +27,7 @@ func (results table) print(w io.Writer, sites []*site) {
 			})
 		}
 		if s != firstProgram {
-			results.printGrid(w, fmt.Sprintf("%s: all CPU, divided by that of %s", s, firstProgram.program), s, firstProgram, func(costs map[*site]cost) string {
+			results.printGrid(w, fmt.Sprintf("%s: all CPU, relative to %s", s, firstProgram.program), s, firstProgram, func(costs map[*site]cost) string {
 				return fmt.Sprintf("%.2f", float64(costs[s].total())/float64(costs[firstProgram].total()))
 			})
 		}
